@@ -11,9 +11,10 @@
 namespace taskwire::tools {
 namespace {
 
-constexpr int link_count_max = 40; // as in Linux
+constexpr int link_count_max = 40; // Linux's limit for a chain of symbolic links
 
-/// The name may have a suffix, such as taskwire-worker.old.
+/// Finds the subcommand that the program's file name selects. The name may have a suffix, as in
+/// taskwire-worker.old.
 const subcommand* subcommand_named_by(const std::filesystem::path& program) {
     for (const subcommand& each : subcommands())
         if (each.link != nullptr && program.filename().string().starts_with(each.link))
@@ -21,7 +22,8 @@ const subcommand* subcommand_named_by(const std::filesystem::path& program) {
     return nullptr;
 }
 
-/// The program's name may also be that of the user's own link to taskwire-worker.
+/// Like subcommand_named_by(), but also follows symbolic links, because users may start the program
+/// through a link of their own to taskwire-worker.
 const subcommand* subcommand_of_program(const char* name) {
     if (const subcommand* const found = subcommand_named_by(name))
         return found;
@@ -37,7 +39,8 @@ const subcommand* subcommand_of_program(const char* name) {
     return nullptr;
 }
 
-/// `worker failed` is the subcommand `failed`; a queue of that name needs `--` before it.
+/// Returns the subcommand that follows `worker`, or null. For example, `worker failed` runs the
+/// subcommand `failed`; to consume from a queue named `failed`, put `--` before the name.
 const subcommand* subcommand_of_worker(std::span<char*> arguments) {
     const subcommand* const found = arguments.empty() ? nullptr : find_subcommand(arguments[0]);
     if (found == nullptr || !found->follows_worker)

@@ -25,7 +25,8 @@ std::string render_overview() {
                        help.summary, help.usage.front(), render_rows("Subcommands", rows));
 }
 
-/// Repeats the word only if it looks like a subcommand: it may be a URL with a password.
+/// The error quotes `word` only if it looks like a subcommand, because other text may be a URL with
+/// a password.
 [[noreturn]] void refuse_subcommand(const std::string& word) {
     if (word.starts_with('-'))
         throw usage_error("the subcommand comes first, and its options after it");

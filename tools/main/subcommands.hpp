@@ -12,16 +12,16 @@ struct subcommand {
     std::string_view name;
     entry_point run;
     command_table (*table)();
-    /// The program runs this subcommand if it is started under this name; null if there is none.
+    /// A program name that selects this subcommand, such as "taskwire-worker"; or null.
     const char* link = nullptr;
-    /// It is also a subcommand of the worker: `taskwire-worker failed`.
+    /// True if this is also a subcommand of the worker, as in `taskwire-worker failed`.
     bool follows_worker = false;
 };
 
 /// All subcommands, in the order in which the help lists them.
 std::span<const subcommand> subcommands();
 
-/// Null if there is none.
+/// Returns null if no subcommand has this name.
 const subcommand* find_subcommand(std::string_view name);
 
 } // namespace taskwire::tools

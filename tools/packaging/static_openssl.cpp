@@ -1,7 +1,8 @@
 #include <openssl/conf.h>
 
-/// A shared object works in a static program only with the very glibc that the program was linked
-/// with; with another one it crashes. The linker sends OpenSSL's calls of dlopen() here.
+/// Makes OpenSSL's calls of dlopen() fail; the linker redirects them here. A static program that
+/// loads a shared object crashes unless the system has exactly the glibc that the program was
+/// linked with.
 void* refuse_dlopen(const char* path, int flags) asm("__wrap_dlopen");
 void* refuse_dlopen(const char* /*path*/, int /*flags*/) {
     return nullptr;
@@ -9,10 +10,10 @@ void* refuse_dlopen(const char* /*path*/, int /*flags*/) {
 
 namespace {
 
-/// OpenSSL stops applying openssl.cnf at a provider or engine that fails to load, and would skip
-/// the TLS settings after it. OpenSSL passes a section to the first module of that name, and
-/// registers its own modules only when it first reads the file. So these empty modules take
-/// precedence.
+/// Registers empty modules so that OpenSSL ignores the providers and engines in openssl.cnf.
+/// Otherwise OpenSSL would stop at the first one that fails to load, and skip the TLS settings
+/// after it. The empty modules take precedence because OpenSSL passes a section to the first module
+/// of that name, and registers its own modules only when it first reads the file.
 /// Source: OpenSSL 3, crypto/conf/conf_mod.c.
 [[gnu::constructor]] void ignore_providers_and_engines() {
     CONF_module_add("providers", nullptr, nullptr);

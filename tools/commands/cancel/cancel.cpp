@@ -23,7 +23,8 @@ namespace taskwire::tools::admin {
 
 namespace {
 
-/// True if `id` is a selected id followed by `.N`, which each --then appends.
+/// True if `id` is a selected id followed by one or more `.N`. A worker's --then appends such a
+/// suffix to the id of the task that it publishes.
 bool is_chained_from(const task_selection& selection, std::string_view id) {
     while (selection.find_id(id) == nullptr) {
         const std::size_t dot = id.find_last_not_of("0123456789");
@@ -36,8 +37,9 @@ bool is_chained_from(const task_selection& selection, std::string_view id) {
     return false;
 }
 
-/// Searches in the order in which tasks move, so that none escapes: first the workers, which from
-/// then on cancel what they receive, then the retry queues, and last the work queue.
+/// Finds and cancels the selected tasks. It searches in the order in which tasks move, so that no
+/// task escapes: first the workers, then the retry queues, and last the work queue. Workers also
+/// cancel the selected tasks that they receive later in the search.
 /// *Lifetimes*: the session and the options are borrowed.
 class canceller {
   public:
@@ -113,8 +115,9 @@ class canceller {
             else if (count > 0)
                 co_await search_queue(name);
         co_await search_queue(queue_);
-        // An unknown consumer may be another pass that has made no copy yet, and soon requeues its
-        // tasks.
+        // A consumer that is not a worker may be another command that is reading the queue. If that
+        // command has made no copy yet, no overlap is detected. It will soon requeue the tasks that
+        // it holds, so cancel() searches a second time.
         has_met_unknown_reader_ = source_ == queue_ && shared_queue_.empty() &&
                                   state.workers.empty() && other_consumer_count_ == 0 &&
                                   (pass_->has_company() || pass_->reader().held_elsewhere() > 0);
@@ -142,7 +145,8 @@ class canceller {
     }
 
     asio::awaitable<void> search_queue(std::string name) {
-        // A queue with a single active consumer cannot be read, which does no harm if it is empty.
+        // Skip an empty queue that has consumers. If the queue has a single active consumer, an
+        // attempt to read it would fail, although there is nothing to find.
         const auto counts = co_await read_counts(reader_.connection(), name);
         if (signal_ != 0 || (counts && counts->ready == 0 && counts->consumers > 0))
             co_return;
@@ -196,7 +200,8 @@ class canceller {
         plan_search(*pass_, plan);
     }
 
-    /// After a problem the pass goes on, because that keeps the order of the queue.
+    /// Cancels a selected task, and puts any other task back. After a problem, all remaining tasks
+    /// are still read and put back, to keep the order of the queue.
     asio::awaitable<void> visit(browse::read_task task) {
         const bool is_selected =
             signal_ == 0 && !problem_ && options_.selection.matches(task.message);
@@ -212,8 +217,8 @@ class canceller {
         pass_->keep(std::move(task));
     }
 
-    /// A user may have chosen an id that only looks chained, so the task is counted but not
-    /// cancelled.
+    /// Counts a task that --then seems to have chained from a selected task, for a warning. The
+    /// task is not cancelled, because a user may have chosen an id that only looks chained.
     void note_if_chained(const std::string& id) {
         if (!is_chained_from(options_.selection, id))
             return;
@@ -233,7 +238,8 @@ class canceller {
                           .failed_at_s = static_cast<std::uint64_t>(std::time(nullptr)),
                           .queue = queue_,
                           .origin = origin_of(message)};
-        if (note.origin.routing_key == source_) // a delayed task starts in a retry queue
+        // A delayed task was published straight to its retry queue, but belongs to the work queue.
+        if (note.origin.routing_key == source_)
             note.origin.routing_key = queue_;
         task_copy copy(message.properties(), note, "", outlet.login());
         if (wire::measure(copy.properties()).size <= browse::small_properties_size_max) {
@@ -262,8 +268,8 @@ class canceller {
                         exit_code::temporary};
     }
 
-    /// Uses a worker's order: the copy is confirmed, then the reply, and then the original is
-    /// acknowledged.
+    /// Finishes the cancelled tasks in the same order as a worker: waits until their copies in the
+    /// failed queue are confirmed, sends the replies, and then acknowledges the originals.
     asio::awaitable<void> settle() {
         co_await pass_->copies().drain();
         const std::vector<browse::read_task> tasks = std::exchange(copied_, {});
@@ -372,10 +378,11 @@ class canceller {
     end_signals signals_;
     std::string failed_queue_;
     std::unique_ptr<browse::queue_pass> pass_;
-    std::string source_;                    // the queue that pass_ reads
-    std::vector<browse::read_task> copied_; // to the failed queue, but not yet acknowledged
+    std::string source_; // the queue that pass_ reads
+    /// Originals whose copy in the failed queue is confirmed, and that are not yet acknowledged.
+    std::vector<browse::read_task> copied_;
     std::optional<advice> problem_;
-    std::map<std::string_view, std::uint64_t> counts_; // by state
+    std::map<std::string_view, std::uint64_t> counts_; // tasks found, by state
     std::string listing_;
     std::string shared_queue_; // a queue that another pass was reading at the same time
     std::uint64_t chained_count_ = 0;

@@ -17,7 +17,8 @@ constexpr std::size_t part_size_max = std::size_t{64} << 10U;
 constexpr std::chrono::seconds renewal_interval{1};
 constexpr std::chrono::seconds renewal_margin{8};
 constexpr std::chrono::milliseconds settle_pause{20};
-/// Longer than the default of a worker's --kill-after.
+/// How long announce() waits for the workers. This exceeds the default of a worker's --kill-after,
+/// so that a cancelled command has time to end.
 constexpr std::chrono::seconds settle_time_max{30};
 
 std::size_t size_in_request(const nlohmann::ordered_json& value) {
@@ -30,7 +31,7 @@ std::size_t size_in_request(const nlohmann::ordered_json& value) {
     throw usage_error("the selection has an id or filters of more than 64 KiB");
 }
 
-/// Splits a selection into parts that fit a request. Each has all filters and some of the ids.
+/// Splits a selection into parts that fit a request. Each part has all filters and some of the ids.
 std::vector<task_selection> split_selection(task_selection selection) {
     task_selection::name_set ids;
     if (selection.ids)
@@ -105,7 +106,7 @@ asio::awaitable<void> cancel_call::keep_alive() {
         try {
             if (!is_closed_ && request_.mode == cancel_mode::cancel)
                 co_await ask();
-        } catch (const error& fault) { // announce() reports it if it lasts
+        } catch (const error& fault) { // a lasting error also makes announce() fail
             session_.log().detail(fault.what());
         }
     }
@@ -117,8 +118,9 @@ void cancel_call::close() {
     caller_.close();
 }
 
-/// A part of the selection is sent only after a worker has answered that it lacks that part. So if
-/// a broker alarm delays the first request, its late delivery cancels nothing.
+/// Makes one roll call and records the answers. A part of the selection is sent only after a worker
+/// has answered that it lacks that part. The first request therefore holds no selection, and
+/// cancels nothing if a broker alarm delivers it late.
 asio::awaitable<void> cancel_call::ask() {
     request_.part_number = next_part();
     request_.part.reset();

@@ -14,12 +14,13 @@
 namespace taskwire::tools::admin {
 
 /// The roll calls of `taskwire cancel`. They send the selection to each worker, including workers
-/// that start meanwhile, renew it, and collect the tasks that the workers have found.
+/// that start meanwhile, renew the selection before it expires, and collect the tasks that the
+/// workers have found.
 /// *Lifetimes*: it must outlive the run of the event loop; references are borrowed.
 /// *Thread safety*: none; everything on the strand.
 class cancel_call {
   public:
-    /// Gets each task once, with the name of its worker.
+    /// Called once for each task that a worker has found, with the name of that worker.
     using task_handler = std::function<void(const found_task&, const std::string&)>;
 
     /// *Errors*: throws usage_error if the selection does not fit into a request.
@@ -27,11 +28,13 @@ class cancel_call {
                 const task_selection& selection, std::chrono::milliseconds answer_time,
                 task_handler on_found);
 
-    /// Returns when the workers have the selection, and no selected task is on its way to a queue.
-    /// With cancel_mode::end, it also awaits the cancelled tasks. *Errors*: throws taskwire::error.
+    /// Sends `mode` and the selection to the workers, and waits until they all have the selection
+    /// and no selected task is on its way back to a queue. With cancel_mode::end, waits until the
+    /// cancelled tasks are in the failed queue. The wait has a time limit.
+    /// *Errors*: throws taskwire::error.
     asio::awaitable<void> announce(cancel_mode mode);
-    /// Tasks that have left the queue can still be on their way to a worker. So this keeps the
-    /// selection in force until the workers stop finding tasks, or for a few seconds.
+    /// Keeps the selection in force until the workers stop finding tasks, but at most for a few
+    /// seconds. This catches tasks that had left the queue but had not yet reached a worker.
     asio::awaitable<void> await_deliveries();
     /// Renews the selection until close().
     asio::awaitable<void> keep_alive();
@@ -39,7 +42,8 @@ class cancel_call {
     void hurry() { is_hurried_ = true; }
     void close();
 
-    /// True if a worker has left with selected tasks, which may be back in the queue.
+    /// True if a worker has exited or disconnected while it held selected tasks. Those tasks may be
+    /// back in the queue.
     bool has_lost_worker() const { return has_lost_worker_; }
     bool has_reached_all() const { return refusals_.empty() && problem_.empty(); }
     /// Warns of workers that have not taken part. Returns false if a worker is still ending a
@@ -50,7 +54,8 @@ class cancel_call {
     asio::awaitable<void> ask();
     asio::awaitable<void> find_listeners(stats::roll_call& call);
     void add_answer(const worker_report& answer);
-    /// The first part of the selection that some worker lacks.
+    /// The index of the first part of the selection that some worker lacks, or the number of parts
+    /// if there is nothing to send.
     std::uint64_t next_part() const;
     bool is_settled(const cancel_progress& progress) const;
 
@@ -70,8 +75,8 @@ class cancel_call {
     stats::roll_caller caller_;
     async_mutex roll_call_mutex_;
     wake_up closed_;
-    std::map<std::string, participant> workers_;  // by id
-    std::map<std::string, std::string> refusals_; // by the name of the worker
+    std::map<std::string, participant> workers_;  // by worker id
+    std::map<std::string, std::string> refusals_; // why a worker takes no part, by its name
     std::string problem_;                         // why the last roll call was incomplete
     bool has_lost_worker_ = false;
     bool is_hurried_ = false;

@@ -20,7 +20,7 @@ struct cancel_options {
     bool copies = false;
 };
 
-/// Returns nothing if it has printed the help instead. *Errors*: throws usage_error.
+/// Prints the help and returns nothing if the arguments ask for help. *Errors*: throws usage_error.
 std::optional<cancel_options> parse_cancel_options(const invocation& call);
 
 } // namespace taskwire::tools::admin

@@ -22,7 +22,7 @@ namespace taskwire::tools::admin {
 
 namespace {
 
-/// A longer queue is not searched for the names of lease queues.
+/// A work queue with more ready tasks than this is not searched for the names of lease queues.
 constexpr std::uint64_t searched_count_max = 100'000;
 constexpr std::chrono::milliseconds search_silence_max{1'000};
 
@@ -73,7 +73,7 @@ command_table table_of(delete_options& out) {
     return table;
 }
 
-/// The queues to delete, with their counts.
+/// One row for each retry, lease, failed or work queue to delete: its name and its number of tasks.
 std::vector<text_row> parts_of(const stats::queue_status& status) {
     std::vector<text_row> result;
     result.reserve(status.retry_queues.size() + 2);
@@ -97,7 +97,7 @@ std::string render_parts(const stats::queue_status& status, const state_queues& 
     return join_lines(align_rows(rows, "<>"));
 }
 
-/// *Errors*: throws advice_error if the queue is in use, or if that is unknown.
+/// *Errors*: throws advice_error if the queue is in use, or might be.
 void require_unused(const stats::queue_status& status, const state_queues& state,
                     const delete_options& options) {
     const bool has_leftovers =
@@ -154,7 +154,8 @@ asio::awaitable<void> require_no_owner(control_channel& control, std::string que
              exit_code::configuration});
 }
 
-/// A lease queue has a random name, which only its task knows. This consumes the tasks.
+/// Returns the lease queues that the tasks in `queue` name in their headers. Lease queues have
+/// random names, so AMQP offers no other way to find them. The tasks are consumed, and so deleted.
 asio::awaitable<std::set<std::string>> find_lease_queues(client main_client,
                                                          const connect_options& broker,
                                                          std::string queue, std::uint64_t ready) {
@@ -178,8 +179,8 @@ asio::awaitable<std::set<std::string>> find_lease_queues(client main_client,
     co_return result;
 }
 
-/// Checks the permission to delete a queue before anything is lost, by declaring the queue. Both
-/// need the configure permission.
+/// Checks the permission to delete a queue before anything is lost. It does so by declaring the
+/// queue, because declaring and deleting both need the configure permission.
 asio::awaitable<bool> require_deletable(side_channel channel, std::string queue) {
     const spec::queue::declare existing{.queue = queue, .durable = true};
     try {
@@ -198,12 +199,12 @@ asio::awaitable<void> delete_one(control_channel& control, std::string queue) {
     co_await control.request(request);
 }
 
-/// Deletes the work queue after its lease and retry queues. If the command fails halfway, no task
-/// is then left waiting to return to a missing queue.
+/// Deletes the lease and retry queues first, and the work queue after them. If the command fails
+/// halfway, this order leaves no task waiting to return to a missing queue.
 asio::awaitable<void> delete_work_queue(session& session, control_channel& control,
                                         const stats::queue_status& status) {
     if (!status.is_complete() && status.ready > 0U && status.ready <= searched_count_max) {
-        co_await control.disconnect(); // connections may be limited
+        co_await control.disconnect(); // the broker may limit the number of connections
         const client main_client = co_await session.pool().open_main();
         const std::set<std::string> leases = co_await find_lease_queues(
             main_client, session.broker(), status.queue, status.ready.value_or(0));
@@ -219,7 +220,8 @@ asio::awaitable<void> delete_work_queue(session& session, control_channel& contr
         co_await write_pause(control, status.queue, false);
 }
 
-/// A worker records the queue in which a task has failed, and the broker does so for a dead letter.
+/// True if `task` has failed in `queue`. The queue's name is in a header, set by the worker or, for
+/// a dead-lettered task, by the broker.
 bool has_failed_in(const delivery& task, const std::string& queue) {
     if (const std::string source = source_queue_of(task); !source.empty())
         return source == queue;
@@ -246,7 +248,8 @@ asio::awaitable<void> sort_failed_task(browse::queue_pass& pass, const std::stri
     co_return;
 }
 
-/// Deletes the failed tasks of this queue, and the failed queue unless others use it.
+/// Deletes the failed tasks of the work queue. Also deletes the failed queue, unless it still has
+/// consumers or tasks, which may belong to other work queues.
 asio::awaitable<int> delete_failed_queue(session& session, control_channel& control,
                                          const stats::queue_status& status, failed_counts& counts) {
     const std::string name = failed_queue_of(status.queue);

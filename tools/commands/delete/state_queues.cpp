@@ -11,7 +11,7 @@ namespace taskwire::tools::admin {
 
 namespace {
 
-/// True if the queue is missing, or the user may not configure it.
+/// True if `fault` means that the queue is missing, or that the user may not configure it.
 bool is_out_of_reach(const error& fault, const std::string& queue, const control_channel& control) {
     return (is_channel_error(fault) && !is_away(fault)) ||
            (fault.code() == reply_code::internal_error &&
@@ -38,8 +38,8 @@ asio::awaitable<bool> has_schedule_queue(control_channel& control,
     co_return false;
 }
 
-/// Adds the queues of a shared limit to `out`, or notes that the limit is in use. Its consumers
-/// also reveal workers that have no roll call, or that serve other queues.
+/// Adds the queues of a shared limit to `out`, or notes that the limit is in use if one of them has
+/// a consumer. This check also detects workers that have no roll call, or that serve other queues.
 asio::awaitable<void> find_limit(control_channel& control, limit_queues limit,
                                  const std::set<std::string>& candidates, state_queues& out) {
     const side_channel channel(control);
@@ -69,7 +69,7 @@ asio::awaitable<void> find_limit(control_channel& control, limit_queues limit,
 std::vector<limit_queues> limits_named(const std::string& queue) {
     try {
         return {plan_limit_queues(queue, false), plan_limit_queues(queue, true)};
-    } catch (const queue_name_error&) { // too long to be the name of a limit
+    } catch (const queue_name_error&) { // the queue's name is too long for a shared limit
         return {};
     }
 }

@@ -14,8 +14,8 @@ struct state_queues {
     std::vector<std::string> limits_in_use;
 };
 
-/// Omits queues that the user may not delete, and queues whose name matches but whose arguments
-/// differ.
+/// Finds the state queues of the work queue in `status`. Omits queues that the user may not delete,
+/// and queues that have a state queue's name but different arguments.
 asio::awaitable<state_queues> find_state_queues(stats::status_reader& reader,
                                                 const stats::queue_status& status);
 

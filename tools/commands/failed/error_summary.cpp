@@ -17,8 +17,8 @@ constexpr std::size_t cause_count_max = 10'000;
 constexpr std::size_t shown_cause_count_max = 10;
 constexpr std::size_t cause_size_max = 200;
 
-/// Replaces the words that vary from task to task with `*`. The part before the first colon comes
-/// from the worker, such as "exit status 3", and is kept.
+/// Replaces the words that vary from task to task with `*`. The part before the first colon, such
+/// as "exit status 3", is kept because the worker wrote it, not the command.
 std::string pattern_of(std::string_view error) {
     const std::size_t own_size = std::min(error.find(": "), error.size());
     std::string result(error.substr(0, own_size));

@@ -8,7 +8,7 @@
 
 namespace taskwire::tools::failed {
 
-/// True if `text` is a part of this error as the list or the summary prints it.
+/// True if `text` occurs in `error` as `taskwire failed` prints it, in the list or in the summary.
 bool is_printed_as(std::string_view error, std::string_view text);
 
 /// Counts failed tasks by their errors, in bounded memory. Errors that differ only in numbers,
@@ -16,13 +16,13 @@ bool is_printed_as(std::string_view error, std::string_view text);
 class error_summary {
   public:
     void add(std::string_view error);
-    /// A table of the most frequent causes, cut to `width_max` columns unless that is 0.
+    /// Returns a table of the most frequent causes, cut to `width_max` columns (0 means no limit).
     std::string render(std::size_t width_max) const;
 
   private:
     struct cause {
         std::uint64_t count = 0;
-        std::string text; // the error while all are equal; else their pattern
+        std::string text; // the error, or its pattern if the errors of this cause differ
     };
 
     std::map<std::string, cause> causes_; // by pattern

@@ -30,12 +30,14 @@ void note_delivery(table& headers, const delivery& task) {
         headers.erase(redelivered_header).append(redelivered_header, true);
 }
 
-/// Retry queues also hold delayed tasks.
+/// True if a task from a retry queue has already been attempted. Retry queues also hold delayed
+/// tasks, which wait for their first attempt.
 bool is_waiting_retry(const delivery& task) {
     return attempt_of(task.properties()) > 1;
 }
 
-/// The longest delay comes first, so that a task that fails again is not moved twice.
+/// Returns the retry queues that hold tasks, the longest delay first. A moved task that fails again
+/// enters a queue with a longer delay, which has been read by then, so it is not moved twice.
 std::vector<std::string> occupied_retry_queues(const stats::queue_status& found) {
     std::vector<std::string> queues;
     for (const auto& [name, count] : found.retry_queues)
@@ -197,12 +199,14 @@ class mover {
         co_await outlet.ready();
         spec::basic::properties properties = task->message.properties();
         table headers(task->message.headers());
-        // The broker would route a task to its CC queues again, and has added the counts itself.
+        // Remove CC and BCC, or the broker would route the task to those queues again. Also remove
+        // the delivery counts, which the broker has added and the producer did not send.
         for (const std::string_view each : {cc_header, bcc_header, broker_headers::delivery_count,
                                             broker_headers::acquired_count})
             headers.erase(each);
         if ((options_.takes_retries || is_timer_queue(from_)) && !is_timer_queue(target_.name())) {
-            // Drop what describes the wait in the retry queue. A delayed task keeps its start time.
+            // Remove the TTL and the headers that describe the wait in the retry queue. A delayed
+            // task keeps its start time.
             properties.expiration.reset();
             headers.erase(due_in_header).erase(due_at_header).erase(wait_end_header);
         }
@@ -246,8 +250,8 @@ class mover {
                   exit_code::temporary});
     }
 
-    /// Acknowledges the originals only if the target has confirmed their copies and not dropped
-    /// any.
+    /// Ends a group of published tasks. Acknowledges the originals only if the target has confirmed
+    /// their copies and has not dropped any task. Otherwise they stay in the source queue.
     asio::awaitable<void> end_group() {
         room_ = 0;
         co_await target_.outlet().drain();

@@ -21,10 +21,11 @@ constexpr std::uint32_t group_size_max = 100;
 constexpr std::uint32_t unlimited_group = std::numeric_limits<std::uint32_t>::max();
 constexpr std::uint64_t slow_single_count = 500;
 constexpr std::chrono::milliseconds room_pause{20};
-/// The limit for the whole move. While it waits, the source's workers cannot get the tasks that it
-/// holds.
+/// The total time that a move may wait for room in the target. It is short because the move holds
+/// tasks while it waits, and the source's workers cannot get those tasks.
 constexpr std::chrono::seconds room_wait_max{3};
-/// A count can lag behind a confirm, and a worker that has just started is not visible at once.
+/// The pause before check_group() reads a queue's length again after finding it too short. The
+/// length can lag behind a confirm, and a worker that has just started is not visible at once.
 constexpr std::chrono::milliseconds length_pause{100};
 constexpr int length_read_count_max = 10;
 
@@ -129,7 +130,7 @@ asio::awaitable<void> move_target::inspect(client main_client) {
         co_return;
     try {
         const queue_kind kind = co_await read_queue_kind(main_client, queue_, control_.broker());
-        is_unchecked_ = kind == queue_kind::stream; // its count lags by seconds
+        is_unchecked_ = kind == queue_kind::stream; // a stream's length lags by seconds
     } catch (const error& fault) {
         if (!is_channel_error(fault))
             throw;
@@ -142,7 +143,8 @@ std::uint32_t move_target::room() const {
     if (limit_ || has_readers_)
         return static_cast<std::uint32_t>(
             std::clamp<std::int64_t>(limit_.value_or(length_max_) - length_, 0, group_size_max));
-    // An empty queue can drop only tasks of this group, whose originals are still in the source.
+    // A full group is safe for an empty queue: the queue could drop only tasks of this group, whose
+    // originals are still in the source.
     return length_ == 0 ? group_size_max : 1;
 }
 
@@ -173,7 +175,8 @@ std::string move_target::describe_doubt() const {
                                   : "the user may not count them");
 }
 
-/// Most queues have no limit, and scripts rely on moving tasks into a busy one.
+/// Continuing is the default, because most queues have no length limit, and scripts rely on moving
+/// tasks into a queue that has consumers.
 bool move_target::accept_doubt() {
     if (stops_in_doubt_)
         return false;
@@ -243,7 +246,8 @@ asio::awaitable<std::uint32_t> move_target::read_length() {
     co_return counts.ready;
 }
 
-/// Workers that poll do not count as consumers, but their roll-call queue reveals them.
+/// Sets has_readers_ if the target has workers and is not paused. The broker does not count workers
+/// that poll as consumers, so this looks for their roll-call queue.
 asio::awaitable<void> move_target::check_for_workers() {
     if (has_readers_)
         co_return;

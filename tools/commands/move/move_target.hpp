@@ -13,29 +13,32 @@ struct target_checks {
     bool stops_in_doubt = false; // takes precedence over are_skipped
 };
 
-/// The queue that `move` fills. A full queue can confirm a task and drop its oldest one. So tasks
-/// go in groups, whose size depends on what its arguments or the management API reveal:
+/// The queue that `move` fills. A full queue can confirm a new task and drop its oldest task. To
+/// prevent that, tasks are published in groups. A group's size depends on what the queue's
+/// arguments or the management API reveal:
 ///
 /// - A queue without a length limit, or that rejects tasks when it is full, takes any group.
 /// - A queue with a known length limit is filled up to that limit.
-/// - Any other queue may have a limit from a policy, which only its length reveals. Without
-/// readers,
-///   it gets one task at a time, and its length must grow each time. With readers, its length
-///   proves nothing, so it is filled only up to the greatest length seen so far.
+/// - Any other queue may have a limit from a policy, which AMQP does not show. Without readers, the
+///   queue gets one task at a time, and its length must grow each time. Readers shorten the queue
+///   and would hide a dropped task, so with readers it is filled only up to the greatest length
+///   seen so far.
 ///
-/// If the next task may be unsafe, the move warns and continues, or stops with `stops_in_doubt`.
+/// If it is unknown whether the next task would make the queue drop one, the move warns and
+/// continues. With `stops_in_doubt`, the move stops instead.
 ///
 /// *Lifetimes*: the session is borrowed. *Errors*: throws taskwire::error and api_error.
 class move_target {
   public:
     move_target(session& session, connection_pool& pool, std::string queue, target_checks checks);
 
-    /// Checks that the queue exists, or creates it if there is a `new_type`. `api` is the
-    /// management API of the target's broker, or null. `source` is the queue that the tasks come
-    /// from.
+    /// Checks that the queue exists. If it is missing and `new_type` is set, creates it. `api` is
+    /// the management API of the target's broker, or null. `source` is the queue that the tasks
+    /// come from.
     asio::awaitable<void> open(std::optional<queue_type> new_type, management::api* api,
                                std::string source);
-    /// Returns how many tasks the group may have; 0 if no further task is safe.
+    /// Returns how many tasks the next group may have; 0 if one more could make the queue drop a
+    /// task.
     asio::awaitable<std::uint32_t> start_group();
     advice explain_lack_of_room() const;
     /// Returns the problem if the queue has discarded tasks since start_group().
@@ -44,30 +47,34 @@ class move_target {
     const std::string& name() const { return queue_; }
     const advice_context& context() const { return context_; }
     control_channel& outlet() { return outlet_; }
-    /// Closes the connections, if they lead to another broker than the session's.
+    /// Closes the connections to the target's broker, unless they belong to the session.
     void close();
 
   private:
     asio::awaitable<std::uint32_t> read_length();
     asio::awaitable<void> check_for_workers();
-    /// Returns false if the API's facts cannot be relied on, or do not show the queue's room.
+    /// Reads the queue's length limit from the management API. Returns false if the API may belong
+    /// to another broker, lists no classic or quorum queue of this name, or shows a limit in bytes.
     asio::awaitable<bool> read_limits(management::api& api, std::string source);
     asio::awaitable<void> inspect(client main_client);
     std::uint32_t room() const;
-    /// Warns that tasks may be dropped, and turns the checks off. With --cautious, it returns false
-    /// instead.
+    /// Warns that tasks may be dropped, turns the checks off and returns true. With --cautious,
+    /// only returns false.
     bool accept_doubt();
     std::string describe_doubt() const;
 
     session& session_;
     std::string queue_;
     advice_context context_;
-    control_channel control_;             // for requests, which an alarm would block on outlet_
-    control_channel outlet_;              // for tasks
-    std::uint32_t length_ = 0;            // before the group
-    std::uint32_t length_max_ = 1;        // the greatest length seen; any queue holds one task
-    std::optional<std::int64_t> limit_;   // beyond it, the oldest tasks are dropped
-    std::string limit_origin_;            // what sets limit_, if the API has shown that
+    /// Carries requests. They cannot share outlet_, because an alarm blocks a publishing
+    /// connection.
+    control_channel control_;
+    control_channel outlet_;   // publishes the tasks
+    std::uint32_t length_ = 0; // the queue's length before the current group
+    /// The greatest length seen. It starts at 1, because any queue can hold one task.
+    std::uint32_t length_max_ = 1;
+    std::optional<std::int64_t> limit_;   // the length above which the oldest tasks are dropped
+    std::string limit_origin_;            // the policy or argument behind limit_, from the API
     std::chrono::milliseconds waited_{0}; // the total time spent waiting for room
     std::uint64_t single_count_ = 0;      // the number of groups with one task
     bool rejects_when_full_ = false;

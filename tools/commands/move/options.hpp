@@ -26,7 +26,7 @@ struct move_options {
     bool has_target_broker() const { return !target.urls.empty() || !target.url_file.empty(); }
 };
 
-/// Returns nothing if it has printed the help instead. *Errors*: throws usage_error.
+/// Prints the help and returns nothing if the arguments ask for help. *Errors*: throws usage_error.
 std::optional<move_options> parse_move_options(const invocation& call);
 
 } // namespace taskwire::tools::admin

@@ -84,8 +84,8 @@ void report_change(reporter& log, const stats::queue_status& after, bool pauses)
 }
 
 /// Notifies the workers by deleting their roll-call queue: they read the pause marker when they
-/// declare that queue again. This is for cases where a roll call is impossible or may miss workers,
-/// such as at a connection limit or after a node has crashed.
+/// declare that queue again. Used when a roll call is impossible or may miss workers, such as at a
+/// connection limit or after a node has crashed.
 asio::awaitable<void> announce_without_roll_call(reporter& log, control_channel& control,
                                                  const stats::queue_status& sample) {
     const std::string& queue = sample.queue;
@@ -101,7 +101,8 @@ asio::awaitable<void> announce_without_roll_call(reporter& log, control_channel&
     }
 }
 
-/// A roll call tells the workers whether the queue is paused, so the second read notifies them.
+/// Pauses or resumes the queues, and then reads their status again. That read also notifies the
+/// workers, because its roll call tells them whether the queue is paused.
 asio::awaitable<int> change_pause(session& session, stats::status_reader& reader,
                                   std::vector<std::string> names, bool pauses) {
     const std::vector<stats::queue_status> before = co_await reader.read(names);

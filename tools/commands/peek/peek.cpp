@@ -24,7 +24,8 @@ namespace taskwire::tools::admin {
 namespace {
 
 constexpr std::uint64_t shown_count_max = 10'000;
-constexpr std::uint64_t ordered_count_max = 10'000; // a longer queue takes too long to copy
+/// The longest queue that is copied whole to keep its order. Copying more would take too long.
+constexpr std::uint64_t ordered_count_max = 10'000;
 constexpr std::uint64_t ordered_bytes_max = std::uint64_t{64} << 20U;
 constexpr std::size_t shown_body_size_max = 200;
 
@@ -81,7 +82,7 @@ command_table table_of(peek_options& out) {
     return table;
 }
 
-/// The tasks that are shown. They are printed once all are back in the queue.
+/// The tasks to show. They are printed only after all of them are back in the queue.
 struct peek_result {
     std::vector<text_row> rows = {{"ID", "ATTEMPT", "SIZE", "BODY"}};
     std::string json_lines;
@@ -101,7 +102,8 @@ struct peek_result {
     }
 };
 
-/// On a quorum queue, workers count all requeues but the first as crashes.
+/// True if workers would count a requeue of this task as a crash. On a quorum queue, they count
+/// every requeue of a task except the first.
 bool would_gain_crashes(const delivery& task) {
     const crash_marks marks = crash_marks_of(task);
     return marks.noted > 0 || (marks.is_redelivered && marks.counted);
@@ -117,7 +119,8 @@ void choose_return_mode(reporter& log, bool copies, const source_queue& source,
                 fmt::format("'{}' may belong to another application, so its messages are requeued; "
                             "a taskwire worker would count that as one crash, which --copy avoids",
                             source.name));
-        if (!source.is_ours || plan.keeping.copy == browse::copy_to_keep) { // no worker reads it
+        // No worker reads a failed queue or another application's queue, so a requeue is harmless.
+        if (!source.is_ours || plan.keeping.copy == browse::copy_to_keep) {
             plan.keeping.copy = nullptr;
             plan.on_alarm = browse::alarm_rule::ignore;
         }
@@ -140,9 +143,9 @@ void choose_return_mode(reporter& log, bool copies, const source_queue& source,
              exit_code::configuration});
 }
 
-/// Reads the tasks to show. A copy goes to the end of the queue, so the order stays only if all
-/// tasks are copied or none. If copying all is an option, the tasks shown stay unacknowledged until
-/// that is decided.
+/// Reads the tasks to show, and puts them back. A copy goes to the end of the queue, so the queue
+/// keeps its order only if all tasks are copied or none. The tasks shown stay unacknowledged while
+/// it is undecided whether to copy the whole queue.
 /// *Lifetimes*: the session, the options and the selection are borrowed.
 class peeker {
   public:
@@ -243,7 +246,8 @@ class peeker {
             co_await release_held();
     }
 
-    /// Estimates the TTLs and the size of the whole queue from the tasks that are held.
+    /// Decides whether to copy the whole queue to keep its order. The tasks in held_ serve as a
+    /// sample, to estimate the queue's size and whether its tasks have a TTL.
     void decide_return_mode() {
         bool is_copy_needed = false;
         bool has_ttl = has_queue_ttl_;
@@ -288,7 +292,9 @@ class peeker {
     peek_result result_;
     std::vector<browse::read_task> held_;
     std::string reorder_reason_;
-    bool (*needs_copy_)(const delivery&) = nullptr; // null: the pass decides
+    /// Selects the tasks that are put back as copies. If null, every task goes to
+    /// queue_pass::keep().
+    bool (*needs_copy_)(const delivery&) = nullptr;
     return_mode return_mode_ = return_mode::each_alone;
     bool is_search_;
     bool has_queue_ttl_ = false;

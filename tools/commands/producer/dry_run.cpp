@@ -117,7 +117,8 @@ class task_preview {
 } // namespace
 
 int dry_run(const producer_options& options, reporter& log) {
-    std::ignore = std::signal(SIGPIPE, SIG_DFL); // nothing is at stake, so `| head` can end it
+    // A dry run publishes nothing, so SIGPIPE may end the process, as with `| head`.
+    std::ignore = std::signal(SIGPIPE, SIG_DFL);
     return task_preview(options, log).run();
 }
 

@@ -4,7 +4,7 @@
 
 namespace taskwire::tools::producer {
 
-/// What the help of `taskwire producer` says besides the options.
+/// The help of `taskwire producer`, apart from the list of options.
 command_help help_text();
 
 } // namespace taskwire::tools::producer

@@ -22,9 +22,11 @@ namespace taskwire::tools::producer {
 namespace {
 
 constexpr std::size_t chunk_size = std::size_t{64} * 1024;
-constexpr std::chrono::milliseconds input_pause{1000}; // a pause this long ends the CSV sample
+/// The first CSV rows are held until they show the layout. When stdin is silent for this long, the
+/// reader tries to detect the layout from the rows that it has.
+constexpr std::chrono::milliseconds input_pause{1000};
 
-/// Blocks until stdin has input, or has paused.
+/// Blocks until stdin has input, for at most `input_pause`. Returns true if no input came.
 bool does_stdin_pause() {
     pollfd input{.fd = STDIN_FILENO, .events = POLLIN, .revents = 0};
     return ::poll(&input, 1, static_cast<int>(input_pause.count())) == 0;
@@ -75,7 +77,7 @@ std::optional<std::uint64_t> input_loop::count_tasks() const {
 
 asio::awaitable<void> input_loop::feed_listed_tasks() {
     for (; last_line_ < count_tasks(); ++last_line_) {
-        // A regular file is always ready: let signals and confirms have their turn.
+        // Reading a regular file never suspends, so yield to let signals and confirms be handled.
         if (options_.input == input_kind::files)
             co_await asio::post(executor_, asio::use_awaitable);
         if (is_stopped())
@@ -92,7 +94,8 @@ asio::awaitable<void> input_loop::feed_listed_tasks() {
 }
 
 asio::awaitable<void> input_loop::feed_stdin() {
-    // A dry run can block, and a signal would end it without restoring the flags.
+    // Asynchronous reads make stdin non-blocking. A dry run uses blocking reads instead, because a
+    // signal would end the process before the flags of stdin are restored.
     if (!options_.is_dry_run && is_pollable(STDIN_FILENO)) {
         stdin_flags_.emplace(STDIN_FILENO);
         stdin_.emplace(executor_, ::dup(STDIN_FILENO));
@@ -135,8 +138,8 @@ asio::awaitable<void> input_loop::feed_stdin() {
     warnings.report_counts();
 }
 
-/// Reads once more after a fault: only the end of the input shows that a line without a line end is
-/// whole.
+/// Reads once more after a fault, so that --rejects also gets a last line without a newline. Such a
+/// line is known to be complete only at the end of the input.
 asio::awaitable<void> input_loop::keep_last_line(input_reader& reader, std::span<char> chunk) {
     const std::optional<std::size_t> size = co_await read_stdin(chunk, true);
     if (!size || is_stopped())
@@ -146,7 +149,8 @@ asio::awaitable<void> input_loop::keep_last_line(input_reader& reader, std::span
     last_unparsed_line_ = last_unparsed_line(batch);
 }
 
-/// A header that waits for its first row is not worth a warning.
+/// Warns once that the input has paused while CSV rows are held for layout detection. There is no
+/// warning if only the header has been read.
 void input_loop::report_held_lines(const record_batch& batch) {
     const csv_options& csv = options_.reading.csv;
     const std::uint64_t last = last_unparsed_line(batch);
@@ -160,8 +164,9 @@ void input_loop::report_held_lines(const record_batch& batch) {
                              : "--header-line N, and --separator if there are several columns"));
 }
 
-/// Continuing from a line skips the rows above it, and replaces the --rejects file. So the remedy
-/// is chosen such that following it loses no row.
+/// Returns the remedy for a fault in the input. At a second CSV header, the usual remedy is to run
+/// again from that line. But that run would skip the earlier rows and overwrite the --rejects file,
+/// so the remedy is adapted wherever following it would lose rows.
 std::string input_loop::choose_remedy(const input_fault& fault) const {
     if (fault.resume_options.empty())
         return fault.remedy;
@@ -196,7 +201,8 @@ asio::awaitable<void> input_loop::feed_records(std::span<const record> records) 
     }
 }
 
-/// Returns 0 at the end of the input, and when the loop is stopped; nothing after a pause.
+/// Returns the number of bytes read, which is 0 at the end of the input or when the loop is
+/// stopped. With `reports_pause`, returns nothing if no input comes within `input_pause`.
 asio::awaitable<std::optional<std::size_t>> input_loop::read_stdin(std::span<char> chunk,
                                                                    bool reports_pause) {
     std::error_code fault;
@@ -217,7 +223,7 @@ asio::awaitable<std::optional<std::size_t>> input_loop::read_stdin(std::span<cha
         if (fault == asio::error::eof)
             fault = {};
     } else {
-        // A regular file is always ready: let signals and confirms have their turn.
+        // Reading a regular file never suspends, so yield to let signals and confirms be handled.
         co_await asio::post(executor_, asio::use_awaitable);
         if (reports_pause && does_stdin_pause())
             co_return std::nullopt;

@@ -24,25 +24,26 @@ namespace taskwire::tools::producer {
 struct bad_record {
     std::string problem;
     std::string remedy = {};
-    bool is_malformed = true; // false: only too large, or unreadable
+    bool is_malformed = true; // false if the record is merely too large or unreadable
 };
 
-/// *Lifetimes*: its views and pointers are valid until the next task is read.
+/// One task as read from the input, or the reason why it is refused.
+/// *Lifetimes*: the views and pointers are valid until the next task is read.
 struct input_task {
     tracked_task tracked;
     new_task content = {};
     std::optional<bad_record> refusal = {};
-    const record* source = nullptr;      // if it comes from stdin
-    std::string* movable_body = nullptr; // otherwise, the storage of `content.body`
+    const record* source = nullptr;      // null unless the task comes from stdin
+    std::string* movable_body = nullptr; // for a BODY or file: the storage of `content.body`
 };
 
 /// What an input_loop feeds: the producer, or a dry run. Only `take` is required.
 struct task_sink {
     std::function<void(input_task&)> take;
-    /// Gets each piece of a record that is too large, after `take` has got its refusal.
+    /// Receives an oversized record piece by piece, after `take` has received the refusal.
     std::function<asio::awaitable<void>(const record&)> take_piece = {};
 
-    /// `await_room` is called only if `has_room` is false, so that a task costs no coroutine.
+    /// `await_room` is called only if `has_room` returns false, which avoids a coroutine per task.
     std::function<bool(const input_task&)> has_room = {};
     std::function<asio::awaitable<void>(const input_task&)> await_room = {};
 
@@ -64,19 +65,20 @@ class input_loop {
     input_loop(asio::any_io_executor executor, const producer_options& options,
                std::uint32_t frame_max, reporter& log);
 
-    /// Returns why the rest of the input cannot be read, if that ends the loop. Call it once.
+    /// Feeds tasks to `sink` until the input ends or stop() is called. Returns the error if the
+    /// rest of the input cannot be read. Call run() only once.
     asio::awaitable<std::optional<advice>> run(task_sink sink);
     void stop();
 
-    /// The number of tasks, if it is cheap to know or a progress bar needs it. Call it before
-    /// run().
+    /// The number of tasks in the input, if known. The tasks on stdin are counted only for a
+    /// progress bar. Call this before run().
     std::optional<std::uint64_t> count_tasks() const;
     bool is_stopped() const { return state_ == state::stopped; }
     /// True if the sink has got all tasks.
     bool is_finished() const { return state_ == state::finished; }
     bool is_all_read() const { return is_finished() || is_stdin_read_; }
     bool reads_pipe() const { return stdin_.has_value(); }
-    /// The last line that the sink has got whole. Each BODY or file counts as a line.
+    /// The last line that the sink has received in full. Each BODY or file counts as a line.
     std::uint64_t last_line() const { return last_line_; }
     /// Like last_line(), but includes the lines that the sink has got unparsed.
     std::uint64_t last_kept_line() const { return std::max(last_line_, last_unparsed_line_); }

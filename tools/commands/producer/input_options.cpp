@@ -26,7 +26,7 @@ std::string parse_separator(const std::string& text, char& out) {
     return {};
 }
 
-/// The names are a row of CSV themselves.
+/// Parses the value of --columns as one CSV row, so a name can be quoted.
 std::string parse_columns(const std::string& text, std::vector<std::string>& out) {
     csv_scanner scanner({','}, 1);
     const csv_row* const row = scanner.scan(text, true);
@@ -147,7 +147,7 @@ void complete_input(const command_line& line, const raw_input& raw, input_option
             "--jsonl reads lines, so it cannot be combined with --null, --delimiter or --whole");
     const bool has_other_format =
         raw.csv || raw.jsonl || raw.lines || raw.null || raw.whole || delimited;
-    // A path from the config file yields to another format.
+    // --records-at from the config file is ignored if another input format is chosen.
     const bool has_records =
         raw.records || (has_other_format ? line.typed : line.given).contains("--records-at");
     if (int{raw.csv} + int{has_records} + int{raw.jsonl} > 1)

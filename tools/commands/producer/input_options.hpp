@@ -24,6 +24,7 @@ struct raw_input {
 option_group framing_options(input_options& out, raw_input& raw);
 option_group record_format_options(input_options& out, raw_input& raw);
 
+/// Checks that the input options fit together, and sets the format and framing in `out`.
 /// *Errors*: throws usage_error.
 void complete_input(const command_line& line, const raw_input& raw, input_options& out);
 

@@ -20,7 +20,7 @@ loss_detector::verdict loss_detector::add(stats::queue_status queue, std::uint64
                                           time_point now) {
     using kind = verdict::kind;
     const bool is_deleted = queue.state == stats::queue_state::missing;
-    if (is_deleted) { // its workers and retries may remain
+    if (is_deleted) { // a deleted queue may still have workers and retry queues
         queue.problem.reset();
         queue.ready = queue.consumers = 0;
     }
@@ -28,7 +28,8 @@ loss_detector::verdict loss_detector::add(stats::queue_status queue, std::uint64
         has_seen_other_consumer_ = true;
     const bool have_failed = count_new_failures(queue) >= explained_count_ + awaited;
     for (worker_report& each : queue.workers)
-        each.done = 0; // a finished task is another producer's, or its reply is on the way
+        // Ignore finished tasks: each belongs to another producer, or its reply is on the way.
+        each.done = 0;
     completion_.add({queue});
     if (!completion_.is_empty()) {
         reset();
@@ -40,7 +41,9 @@ loss_detector::verdict loss_detector::add(stats::queue_status queue, std::uint64
     const bool is_over = is_deleted || have_failed || are_unanswered ||
                          (!may_be_leased && grace_end_ && now >= *grace_end_);
     if (is_over && std::exchange(is_in_grace_, false))
-        completion_.reset(); // the samples of the grace time had only light rigor
+        // Sample again before reporting a loss: during the grace time, counts of zero were not
+        // verified (rigor::light).
+        completion_.reset();
     if (!completion_.is_done())
         return {kind::checking};
     if (is_deleted)

@@ -11,12 +11,15 @@
 
 namespace taskwire::tools::producer {
 
-/// Decides from samples of a queue when the tasks that --wait awaits can give no result any more.
+/// Decides from samples of a queue whether the tasks that --wait awaits are lost.
 ///
-/// The tasks are missing when the queue's work is done, by the rule of `taskwire wait`. They may
-/// still be in a place that the producer cannot see. So they count as lost only if the queue was
-/// deleted, if the failed queue has grown by their number, if workers without --reply have received
-/// as many tasks of this producer, or if the queue stays empty for the grace time.
+/// The tasks are `missing` when the queue has no work left, as `taskwire wait` defines it. Missing
+/// tasks may still be in a place that the producer cannot see. So they count as `lost` only if, in
+/// addition, one of these holds:
+/// - the queue was deleted;
+/// - the failed queue has grown by the number of awaited tasks;
+/// - workers without --reply have received that many tasks from this producer;
+/// - the queue has stayed empty for the grace time (--wait-grace).
 /// *Thread safety*: none.
 class loss_detector {
   public:
@@ -31,19 +34,21 @@ class loss_detector {
             lost,
         };
         kind state = kind::pending;
-        std::string reason = {}; // why it is unknown, or the likely cause of the loss
+        std::string reason = {}; // why the state is `unknown`, or the likely cause of a loss
     };
 
     explicit loss_detector(std::chrono::milliseconds grace) : grace_(grace) {}
 
-    /// Sets the length that a failed queue had before the first task. Without this call, its length
-    /// in the first sample is the baseline.
+    /// Sets the length that a failed queue had before the first task was published. Without this
+    /// call, the queue's length in the first sample is the baseline.
     void set_baseline(const std::string& queue, std::uint64_t length) { baseline_[queue] = length; }
-    /// What has kept replies to the awaited tasks from their queue; "" if nothing is known.
+    /// Describes an outage of the reply queue, to name as the cause of a loss; "" if none is known.
     void set_reply_outage(std::string description) { reply_outage_ = std::move(description); }
-    /// `queue` must not include the running tasks of other producers.
+    /// Adds a sample, and returns the verdict on the `awaited` tasks. `queue` must not include the
+    /// running tasks of other producers.
     verdict add(stats::queue_status queue, std::uint64_t awaited, time_point now);
-    /// Call it for each answer to a roll call, before add().
+    /// Counts the tasks for `reply_queue` that a worker without --reply has received. Call this for
+    /// each answer to a roll call, before add().
     void count_unanswered(const worker_report& worker, const std::string& reply_queue);
     void on_failed_result() { ++explained_count_; }
     /// Discards the earlier samples, and restarts the grace time.
@@ -58,9 +63,10 @@ class loss_detector {
     std::optional<time_point> grace_end_;
     bool is_in_grace_ = false;
     stats::queue_lengths baseline_;
-    std::uint64_t explained_count_ = 0;             // failed tasks that are no longer awaited
-    std::map<std::string, std::uint64_t> reported_; // unanswered tasks, by worker and reply queue
-    std::uint64_t unanswered_count_ = 0;            // unanswered tasks that are still awaited
+    std::uint64_t explained_count_ = 0; // failed tasks that are no longer awaited
+    /// How many tasks each worker without --reply has reported, by worker id plus reply queue.
+    std::map<std::string, std::uint64_t> reported_;
+    std::uint64_t unanswered_count_ = 0; // awaited tasks that workers without --reply have received
     std::string reply_outage_;
     bool has_seen_other_consumer_ = false;
 };

@@ -6,7 +6,7 @@
 
 #include <utility>
 
-/// The course of a task: waiting for room, publishing, and its outcome.
+/// The producer's steps for each task: waiting for room, publishing, and handling the outcome.
 namespace taskwire::tools::producer {
 
 namespace {
@@ -42,8 +42,8 @@ bool producer::lacks_delay_queue(const task_overrides* task) const {
            target_.lacks_delay_queue(messages_.start_for(task), messages_.priority_for(task));
 }
 
-/// For a line of --jsonl that needs another delay queue than all before it. Earlier tasks are
-/// settled first, so that nobody else waits for the broker meanwhile.
+/// Declares the delay queues that a line of --jsonl needs and no earlier line has needed. All
+/// earlier tasks get their outcomes first, so that no publish is in flight during the declarations.
 asio::awaitable<void> producer::add_delay_queues(const task_overrides* task) {
     while (!input_.is_stopped() &&
            (ledger_.outstanding() > 0 || blocked_ || !watch_.is_connected()))
@@ -81,7 +81,8 @@ void producer::take(input_task& task) {
     settle(number, is_unsent ? task_outcome::unsent : task_outcome::refused);
 }
 
-/// The --rejects file is in input order, so all earlier tasks are settled first.
+/// Writes a piece of an oversized record to the --rejects file. That file is in input order, so all
+/// earlier tasks are settled first.
 asio::awaitable<void> producer::take_piece(const record& piece) {
     if (!rejects_.is_open())
         co_return;
@@ -122,10 +123,11 @@ void producer::on_outcome(std::uint64_t number, const publish_outcome& outcome,
                           doubtful_tasks::attempt attempt) {
     const tracked_task* const task = ledger_.find_outstanding(number);
     if (task == nullptr)
-        return; // it was abandoned
+        return; // the producer has stopped waiting for this task's outcome
     if (outcome.may_be_duplicated())
         report_.on_repeated();
-    // While a queue is unavailable, the broker returns or nacks its tasks.
+    // A return or nack may only mean that the queue is unavailable for now. doubtful_ checks the
+    // queue, and decides whether to publish the task again.
     using kind = publish_outcome::kind;
     if ((outcome.what() == kind::returned || outcome.what() == kind::nacked) &&
         !options_.exchange && task->routing_key.empty())
@@ -153,7 +155,7 @@ void producer::on_found(const doubtful_tasks::task& task, doubtful_tasks::findin
     }
 }
 
-/// Reports why a task was not confirmed.
+/// Converts the library's outcome to a task_outcome, and reports why if the task was not confirmed.
 task_outcome producer::explain(const tracked_task& task, const publish_outcome& outcome) {
     using kind = publish_outcome::kind;
     switch (outcome.what()) {
@@ -207,7 +209,8 @@ void producer::settle(std::uint64_t number, task_outcome outcome) {
     changed_.now();
 }
 
-/// Reports the first of many outcomes that have the same cause.
+/// Stops the run because publishing cannot continue. Every task in flight fails with the same
+/// error, so only the first call is reported.
 void producer::on_lost(const advice& why) {
     if (link_ != link_state::needed)
         return;

@@ -17,19 +17,19 @@
 
 namespace taskwire::tools::producer {
 
-/// Receives the replies of --wait. It has a connection of its own, because a broker
-/// with an alarm reads no acknowledgements from one that publishes. If the broker refuses that
-/// connection, it shares the publisher's connection, and closes it at the end.
+/// Receives the replies of --wait. The consumer has its own connection, because during an alarm the
+/// broker reads no acknowledgements from a connection that publishes. If the broker refuses a
+/// second connection, the consumer shares the publisher's connection, and closes it at the end.
 /// *Lifetimes*: it must outlive the run of the event loop; references are borrowed.
 /// *Thread safety*: none; everything on the strand.
 class reply_consumer {
   public:
     struct handlers {
-        /// The reply is acknowledged afterwards.
+        /// Called for each reply, which is acknowledged after the call.
         std::function<void(const delivery&)> on_reply;
-        /// No more replies can come.
+        /// Called with the reason when no more replies can arrive.
         std::function<void(const advice&)> on_lost;
-        /// prepare() may succeed now.
+        /// Called when prepare() may have become true.
         std::function<void()> on_change;
         /// Whether a task with this number, or a lower one, awaits its reply.
         std::function<bool(std::uint64_t)> is_awaited_up_to;
@@ -48,7 +48,8 @@ class reply_consumer {
     const std::string& latest_queue() const { return latest_queue_; }
     /// All reply queues that this run has had.
     const std::set<std::string>& names() const { return names_; }
-    /// False also while the node of a reply queue is down.
+    /// True if the connection is up and every reply queue has its consumer. A reply queue has no
+    /// consumer while its node is down.
     bool is_connected() const { return watch_.is_connected() && queues_->is_complete(); }
     /// Describes the outage if the reply queue of an awaited task is or was unavailable; otherwise
     /// returns "".
@@ -57,15 +58,15 @@ class reply_consumer {
     /// Connects, and declares the first reply queue. Returns the error if that fails.
     asio::awaitable<std::optional<advice>> open();
     bool shares_connection() const { return pool_.is_sharing(purpose::replies); }
-    /// The publisher must forward its connection's events if it shares its connection.
+    /// While the connection is shared, the publisher must pass the connection's events here.
     void on_event(const any_client_event& event);
-    /// Starts to report outages. Before this call, the publisher's connection reports them.
+    /// Starts to log outages of this connection. Until this call, only the publisher logs outages.
     void report_outages() { watch_.set_quiet(false); }
     /// The connection, for requests to the broker. It is valid after open().
     const client& connection() const { return client_; }
     /// True if all replies that the broker has accepted so far have arrived.
     asio::awaitable<bool> is_drained();
-    /// Deletes the queues, if the broker can be reached.
+    /// Deletes the reply queues if the broker can be reached, and closes the connection.
     asio::awaitable<void> close();
 
   private:
@@ -90,7 +91,7 @@ class reply_consumer {
     std::map<std::string, time_point> unavailable_since_; // by queue
     std::string unavailable_answer_; // the broker's last error, which may name the node
     std::uint64_t latest_task_ = 0;
-    std::uint64_t last_task_before_loss_ = 0; // when the connection was last lost
+    std::uint64_t last_task_before_loss_ = 0; // latest_task_ when the connection was last lost
     std::optional<advice> obstacle_;
     bool is_open_ = false;
 };

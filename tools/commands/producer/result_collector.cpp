@@ -24,7 +24,7 @@ constexpr std::size_t unread_size_max = std::size_t{1} << 20U;
 constexpr std::size_t unread_count_max = 10'000;
 constexpr std::size_t named_task_count_max = 20;
 
-/// 0 if the reply is not for one of our tasks.
+/// The task number in the reply's correlation_id; 0 if that is not a number.
 std::uint64_t number_of(const delivery& reply) {
     const std::string_view text = reply.properties().correlation_id.value_or("");
     std::uint64_t number = 0;
@@ -32,7 +32,8 @@ std::uint64_t number_of(const delivery& reply) {
     return fault == std::errc{} && stop == text.end() ? number : 0;
 }
 
-/// The command comes last, so that it can be pasted. It has no URL, which may contain a password.
+/// Returns the end of a hint: the `taskwire cancel` command for this run's tasks. The command comes
+/// last so that it can be pasted, and omits --url because a URL may contain a password.
 std::string describe_cancel(const producer_options& options,
                             const std::set<std::string>& reply_queues) {
     const shared_options& shared = options.shared;
@@ -107,7 +108,8 @@ void result_collector::on_missing(const std::string& likely_cause, bool is_lost)
     });
     if (ledger_.awaited_count() > labels.size())
         labels.push_back(fmt::format("and {} more", ledger_.awaited_count() - labels.size()));
-    // The warning is not repeated after each result of a batch of tasks that was moved.
+    // The key changes only after a loss. Otherwise, when a batch of tasks was moved to another
+    // queue, the warning would be repeated after each of their results.
     if (!is_lost)
         return log_.warning_once(
             fmt::format("missing {}", lost_count_),

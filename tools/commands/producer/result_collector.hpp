@@ -18,14 +18,15 @@
 
 namespace taskwire::tools::producer {
 
-/// --wait: takes the replies to a producer's tasks, and prints them. A slow reader of stdout does
-/// not hold up the replies, which wait in the ledger.
+/// Implements --wait: receives the replies to the producer's tasks, and prints the results. If
+/// stdout is read slowly, replies are still received, and wait in the ledger.
 /// *Lifetimes*: it must outlive the run of the event loop; references are borrowed.
 /// *Thread safety*: none; everything on the strand.
 class result_collector {
   public:
     struct handlers {
-        /// is_waiting(), the reply queue or the ledger's is_settled() may have changed.
+        /// Called when is_waiting(), replies().prepare() or task_ledger::is_settled() may have
+        /// changed.
         std::function<void()> on_change;
         /// The collector has stopped waiting for replies, and has reported why. Further tasks must
         /// not be published.
@@ -38,23 +39,24 @@ class result_collector {
     reply_consumer& replies() { return replies_; }
     const reply_consumer& replies() const { return replies_; }
 
-    /// Call it after replies().open(), before the first task.
+    /// Reads the initial length of the failed queue, for loss detection. Call this after
+    /// replies().open() and before the first task is published.
     asio::awaitable<void> prepare() { return silence_.read_baseline(); }
-    /// Starts --wait-timeout.
+    /// Starts the timer of --wait-timeout, and the checks for lost tasks.
     void start();
     /// Call it after the ledger has got the outcome of a task.
     void on_outcome(task_outcome outcome);
-    /// Results that have arrived are still printed.
+    /// Stops waiting for replies. Results that have already arrived are still printed.
     void stop_waiting();
     bool is_waiting() const { return is_waiting_; }
     /// When the reader of stdout has last taken some output.
     std::chrono::steady_clock::time_point last_read_at() const { return last_read_at_; }
-    /// Lets the event loop end.
+    /// Cancels the timers and detaches from stdout, so that the event loop can end.
     void stop();
     /// Reports the missing results. Call it after the event loop has ended.
     result_counts finish();
 
-    /// `total`: the tasks in the input, if that is known.
+    /// Returns the progress line. `total` is the number of tasks in the input, if known.
     std::string render_progress(std::optional<std::uint64_t> total, std::size_t width);
 
   private:

@@ -15,16 +15,16 @@
 
 namespace taskwire::tools::producer {
 
-/// Reports a run on stderr, from its errors to the summary, and derives the exit status from what
-/// it has reported. *Lifetimes*: references are borrowed.
+/// Prints the errors and the summary of a run on stderr, and derives the exit status from them.
+/// *Lifetimes*: references are borrowed.
 class run_report {
   public:
     run_report(const producer_options& options, const task_ledger& ledger, reporter& log)
         : options_(options), ledger_(ledger), log_(log) {}
 
-    /// Publishing starts. `total`: the tasks in the input, if that is known.
+    /// Call this when publishing starts. `total` is the number of tasks in the input, if known.
     void on_started(std::optional<std::uint64_t> total);
-    /// No more confirms are awaited.
+    /// Call this when no more confirms are awaited. The summary's publishing time ends here.
     void on_published() { published_at_ = clock::now(); }
     /// A task was published again, so the broker may have a duplicate.
     void on_repeated() { ++repeated_count_; }
@@ -35,9 +35,10 @@ class run_report {
     void on_unconfirmed(const tracked_task& task, std::string_view cause,
                         std::string_view remedy = {});
 
-    /// An error that decides the exit status.
+    /// Prints an error, and uses its code for the exit status.
     void fail(const advice& cause);
-    /// Publishing cannot go on. Unless `is_fatal`, the remedy is another run.
+    /// Reports that publishing cannot continue. With `is_fatal`, this acts like fail(); otherwise
+    /// the message advises running the command again.
     void on_interrupted(advice cause, bool is_fatal);
     void on_output_failure(std::string_view output, std::string_view cause,
                            std::string_view remedy = {});
@@ -64,8 +65,8 @@ class run_report {
     std::optional<std::uint64_t> total_;
     std::optional<clock::time_point> started_at_;
     std::optional<clock::time_point> published_at_;
-    std::optional<rate_meter> rate_; // of settled tasks
-    std::uint64_t shown_ = 0;        // tasks settled when progress was shown last
+    std::optional<rate_meter> rate_; // measures settled tasks per second
+    std::uint64_t shown_ = 0;        // the number of settled tasks when progress was last shown
     std::uint64_t task_error_count_ = 0;
     std::uint64_t repeated_count_ = 0;
 };

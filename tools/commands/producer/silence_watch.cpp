@@ -20,7 +20,8 @@ constexpr std::chrono::seconds later_silence_max{10};
 constexpr std::chrono::seconds check_interval_max{10};
 constexpr std::chrono::seconds blocked_check_interval{60};
 constexpr std::chrono::seconds unexplained_silence_max{60};
-constexpr std::uint64_t heartbeat_bytes_max = 64; // per second; a link with no more traffic is idle
+/// A connection that receives at most this many bytes per second carries only heartbeats.
+constexpr std::uint64_t heartbeat_bytes_max = 64;
 
 /// The time until tasks that are published now can start.
 std::chrono::milliseconds delay_of(const producer_options& options) {
@@ -31,7 +32,7 @@ std::chrono::milliseconds delay_of(const producer_options& options) {
                               *options.begin_at - std::chrono::system_clock::now()));
 }
 
-/// Whether a roll call reports this id unchanged.
+/// True if a roll call would report this task id unchanged, so that the ids can be compared.
 bool is_recognizable(const std::string& id) {
     return !id.empty() && std::ranges::all_of(id, [](char each) {
         return each >= ' ' && each <= '~' && each != '\\';
@@ -66,7 +67,8 @@ silence_watch::silence_watch(const strand& executor, const producer_options& opt
 
 asio::awaitable<void> silence_watch::read_baseline() {
     const std::string name = failed_queue_of(options_.queue);
-    constexpr std::size_t refusal_size_max = 160; // without the names
+    // The size of the broker's error text, not counting the names of the queue and the vhost.
+    constexpr std::size_t refusal_size_max = 160;
     if (options_.exchange || refusal_may_overflow(name, broker_, refusal_size_max))
         co_return;
     try {
@@ -107,7 +109,8 @@ bool silence_watch::is_due() const {
            ledger_.awaited_count() > ledger_.outstanding() && clock::now() >= next_check_;
 }
 
-/// A request would time out behind a large reply on a slow link, so the link must be idle.
+/// Checks the queue whenever a check is due and the connection has been idle for a second. On a
+/// slow link, a request would time out behind a large reply.
 asio::awaitable<void> silence_watch::run() {
     while (!is_stopped_) {
         const counters before = co_await replies_.connection().read_counters();
@@ -148,7 +151,9 @@ asio::awaitable<void> silence_watch::check() {
 
     const clock::duration silence = clock::now() - silent_since_;
     next_check_ = clock::now() + std::min<clock::duration>(silence / 4, check_interval_max);
-    if (was_blocked) // the broker keeps a blocked connection until a heartbeat fails
+    // Check less often after an alarm has blocked the roll call: the broker keeps each blocked
+    // connection open until a heartbeat fails.
+    if (was_blocked)
         next_check_ = clock::now() + blocked_check_interval;
     if (found.state == verdict::kind::missing)
         on_missing_(found.reason, false);
@@ -162,7 +167,8 @@ asio::awaitable<void> silence_watch::check() {
 asio::awaitable<silence_watch::verdict> silence_watch::sample() {
     const auto counts = co_await read_counts(replies_.connection(), options_.queue);
     const bool has_backlog = counts && counts->ready > 0;
-    // A backlog needs one roll call to explain it, and another when consumers come or go.
+    // While the queue has ready tasks, one roll call is enough to explain the silence. The roll
+    // call is repeated only when the number of consumers changes.
     if (!has_backlog || counts->consumers != consumers_) {
         const stats::rigor effort = detector_.next_rigor();
         const std::vector<std::string> names{options_.queue};
@@ -204,8 +210,9 @@ void silence_watch::explain_silence(const stats::queue_status& queue) {
                                       queue.queue));
 }
 
-/// Leaves out the running tasks if their ids show that none is awaited. Returns true if the tasks
-/// can then only be in the retry queues.
+/// Removes the running tasks from `queue` if their ids show that they all belong to other
+/// producers. Returns true if the awaited tasks are neither ready nor running, so that only the
+/// retry queues remain to be checked.
 bool silence_watch::drop_foreign_tasks(stats::queue_status& queue) const {
     std::multiset<std::string> running;
     for (const worker_report& worker : queue.workers)

@@ -13,14 +13,15 @@
 
 namespace taskwire::tools::producer {
 
-/// Samples the work queue for a loss_detector while --wait gets no replies. It sends nothing while
-/// replies arrive. A roll call publishes, which an alarm would block, so roll calls use a separate,
-/// short-lived connection.
+/// Samples the work queue for a loss_detector while --wait gets no replies. No samples are taken
+/// while replies arrive. Roll calls use a separate, short-lived connection, because they publish,
+/// and a broker alarm blocks a connection that publishes.
 /// *Lifetimes*: it must outlive the run of the event loop; references are borrowed.
 /// *Thread safety*: none; everything on the strand.
 class silence_watch {
   public:
-    /// All tasks that the ledger awaits are missing. Unless `is_lost`, results may still come.
+    /// Called when all awaited tasks are missing from the queue. If `is_lost` is false, their
+    /// results may still arrive.
     using loss_handler = std::function<void(const std::string& likely_cause, bool is_lost)>;
 
     silence_watch(const strand& executor, const producer_options& options, connection_pool& pool,
@@ -53,10 +54,12 @@ class silence_watch {
     stats::status_reader reader_;
     loss_detector detector_{options_.wait_grace};
     wake_up stopped_;
-    clock::time_point silent_since_; // the last reply, or the start of the current wait
+    clock::time_point silent_since_; // when the last reply came, or the current wait started
     clock::time_point next_check_;
-    std::uint64_t event_count_ = 0; // confirms and replies: each outdates a sample in progress
-    stats::count consumers_;        // at the last roll call of this silence
+    /// Counts confirms and replies. A sample is discarded if this count changes while it is taken.
+    std::uint64_t event_count_ = 0;
+    /// The queue's consumer count at the last roll call. Each reply resets the count to unknown.
+    stats::count consumers_;
     bool is_stopped_ = false;
 };
 

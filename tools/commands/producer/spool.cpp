@@ -16,7 +16,7 @@ namespace taskwire::tools::producer {
 
 namespace {
 
-// An entry, and each of its parts, starts with its size.
+// Each entry, and each part of an entry, is stored with a size prefix of this many bytes.
 constexpr std::size_t prefix_size = sizeof(std::size_t);
 
 void append_size(std::string& out, std::size_t size) {
@@ -74,7 +74,7 @@ void spool::release(position first_needed) {
     const position unused_end = std::min(released_, memory_at_);
     if (!file_ || unused_end - freed_ < memory_max_)
         return;
-    // Where the file system cannot do this, the space comes back at the end of the run.
+    // If the file system cannot punch holes, the space is freed only at the end of the run.
     std::ignore = ::fallocate(file_.get(), FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE,
                               static_cast<off_t>(freed_), static_cast<off_t>(unused_end - freed_));
     freed_ = unused_end;

@@ -22,9 +22,10 @@ class spool {
     explicit spool(std::size_t memory_max = std::size_t{4} << 20U) : memory_max_(memory_max) {}
 
     position append(std::initializer_list<std::string_view> parts);
+    /// Returns the parts of the entry that append() stored at `offset`.
     /// *Errors*: throws std::system_error.
     std::vector<std::string> read(position offset) const;
-    /// Frees the entries before `first_needed`, which must not be read any more.
+    /// Frees the entries before `first_needed`. The freed entries must not be read again.
     void release(position first_needed);
 
     position end() const { return memory_at_ + memory_.size(); }
@@ -36,7 +37,9 @@ class spool {
 
     std::size_t memory_max_;
     std::string memory_;
-    position memory_at_ = 0; // earlier entries are in the file, at their position
+    /// The position of the first byte of memory_. Earlier entries are in the file, where an entry's
+    /// position is its file offset.
+    position memory_at_ = 0;
     position released_ = 0;
     position freed_ = 0; // the file's disk space before this position has been freed
     unique_fd file_;

@@ -66,7 +66,7 @@ void task_ledger::on_outcome(std::uint64_t number, task_outcome outcome) {
     const bool is_confirmed = outcome == task_outcome::confirmed;
     if (is_confirmed)
         sent.task.rejected = {}; // frees memory while earlier tasks are outstanding
-    // A reply can overtake the confirm of its task.
+    // `found` is null if, for example, the task's reply has arrived before the confirm.
     entry* const found = find(number, stage::awaited);
     if (found != nullptr && (!is_confirmed || order_ == result_order::none)) {
         found->state = is_confirmed ? stage::done : stage::unconfirmed;
@@ -169,8 +169,8 @@ void task_ledger::mark_missing(stage state) {
     settle();
 }
 
-/// A result is stored after its task, so the spool can release everything before the first
-/// unsettled task.
+/// Passes the settled tasks at the front of the ledger to the sink. The spool can then release
+/// everything before the first unsettled task, because a result is always stored after its task.
 void task_ledger::settle() {
     while (!entries_.empty() && entries_.front().state != stage::awaited &&
            entries_.front().state != stage::arrived) {

@@ -19,52 +19,56 @@ enum class result_order {
     input,
 };
 
-/// Follows each task until it is settled, and passes the tasks on in input order. A task is settled
-/// by the outcome of its publish or, with --wait, once its result is printed or missing. A task
-/// that only awaits its result takes 16 bytes of memory; the rest is in a spool. *Thread safety*:
-/// none.
+/// Tracks each task until it is settled, and passes the settled tasks to a sink in input order. A
+/// task is settled by the outcome of its publish or, with --wait, once its result is printed or
+/// missing. A task that only awaits its result takes 16 bytes of memory; its other data is in a
+/// spool.
+/// *Thread safety*: none.
 class task_ledger {
   public:
     struct result {
         tracked_task task;
-        std::string headers; // of the reply, encoded
+        std::string headers; // the reply's headers, as an encoded AMQP table
         std::string output;
     };
-    /// Gets every task once, in input order. `is_done`: it was confirmed or, with --wait, its
-    /// result was printed.
+    /// Receives every task once, in input order. `is_done` is true if the task was confirmed or,
+    /// with --wait, if its result was printed.
     using sink = std::function<void(const tracked_task& task, bool is_done)>;
 
     task_ledger(result_order order, sink on_settled, spool store = spool())
         : order_(order), on_settled_(std::move(on_settled)), spool_(std::move(store)) {}
 
-    /// Tasks are numbered from 1, without gaps.
+    /// Adds the next task. The caller must number the tasks from 1, without gaps.
     void add(tracked_task&& task);
-    /// The first outcome of a task counts. No reply is awaited unless it is `confirmed`.
+    /// Records the outcome of a task's publish; later outcomes for the same task are ignored. If
+    /// the outcome is not `confirmed`, the ledger stops waiting for the task's reply.
     void on_outcome(std::uint64_t number, task_outcome outcome);
     /// Gives all outstanding tasks the outcome `unknown`.
     void abandon_outcomes();
 
-    /// A task without an outcome; null for any other.
+    /// Returns the task with this number if it has no outcome yet, and null otherwise.
     const tracked_task* find_outstanding(std::uint64_t number) const;
     std::uint64_t outstanding() const { return outstanding_; }
     std::uint64_t outstanding_bytes() const { return outstanding_bytes_; }
     std::uint64_t added_count() const { return first_number_ - 1 + entries_.size(); }
     const task_counts& counts() const { return counts_; }
 
-    /// Returns false if no reply is awaited for that number: the first one wins.
+    /// Stores the reply to a task. Returns false if the task awaits no reply, as when a reply has
+    /// already arrived.
     bool on_reply(std::uint64_t number, std::string_view headers, std::string_view output);
 
-    /// Returns the next result to print. Call on_printed() once the reader of stdout has taken it.
+    /// Returns the next result to print. Call on_printed() once the result is written to stdout.
     std::optional<result> next_result();
-    /// Returns false if the result has been abandoned meanwhile.
+    /// Settles a task whose result was printed. Returns false if abandon_results() came first.
     bool on_printed(std::uint64_t number);
 
-    /// Awaits no more replies to the tasks so far. Results that have arrived can still be printed.
+    /// Marks the tasks that still await a reply as missing. Results that have already arrived can
+    /// still be printed.
     void stop_waiting();
     /// Settles all tasks. A result that has not been printed counts as missing.
     void abandon_results();
 
-    /// Reads a task from the spool. Its result must be awaited, or not yet printed.
+    /// Reads a task from the spool. The task's result must be awaited, or not yet printed.
     tracked_task task(std::uint64_t number) const;
     /// Tests the tasks that await a reply, in input order, until one matches.
     bool any_awaited(const std::function<bool(const tracked_task&)>& matches) const;
@@ -100,7 +104,7 @@ class task_ledger {
     spool spool_;
     std::deque<entry> entries_;
     std::uint64_t first_number_ = 1; // the task number of entries_.front()
-    std::deque<sent_task> window_;   // from the first outstanding task on
+    std::deque<sent_task> window_;   // the oldest task without an outcome, and all later tasks
     std::uint64_t outstanding_ = 0;
     std::uint64_t outstanding_bytes_ = 0;
     task_counts counts_;

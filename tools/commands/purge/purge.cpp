@@ -50,7 +50,8 @@ command_table table_of(purge_options& out) {
     return table;
 }
 
-/// "3 ready, 2 waiting and 0 failed", as far as the options include them.
+/// Returns text such as "3 ready, 2 waiting and 0 failed", with only the kinds that `options`
+/// select.
 std::string spell_selection(const purge_options& options, stats::count ready, stats::count waiting,
                             stats::count failed) {
     std::vector<std::string> parts;

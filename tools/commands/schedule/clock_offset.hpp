@@ -13,9 +13,12 @@ struct clock_reading {
     instant after;
 };
 
-/// Returns what to add to this machine's time. The history cannot distinguish a fast clock from an
-/// outage, so the broker's clock decides. The `current` offset stays unless the reading contradicts
-/// it. A slow answer contradicts nothing, and never makes a run early.
+/// Returns the offset to add to this machine's time to get the broker's time. Schedulers follow the
+/// broker's clock because, in the history, a fast local clock looks like an outage.
+///
+/// The `current` offset is kept if it fits the reading within clock_tolerance, so a slow answer
+/// alone changes nothing. A new offset is measured from `reading.after`, so a slow answer never
+/// makes a run early.
 inline std::chrono::seconds clock_offset(const clock_reading& reading,
                                          std::chrono::seconds current) {
     const auto fits = [&reading](std::chrono::seconds offset) {
@@ -27,22 +30,22 @@ inline std::chrono::seconds clock_offset(const clock_reading& reading,
     return fits({}) ? std::chrono::seconds{} : reading.broker - reading.after;
 }
 
-/// Decides when to read the broker's clock: on each connection, after a step of this machine's
-/// clock, in each turn while the two disagree, and otherwise once an hour.
+/// Decides when to read the broker's clock: on each new connection, after this machine's clock has
+/// jumped, in each turn while the two clocks disagree, and otherwise once an hour.
 class clock_tracker {
   public:
     using steady_time = std::chrono::steady_clock::time_point;
 
-    /// What to add to this machine's time.
+    /// The offset to add to this machine's time to get the broker's time.
     std::chrono::seconds offset() const { return offset_; }
-    /// True if this machine's clock has jumped, so that no run is known to be due until the
-    /// broker's clock has been read.
+    /// True from a jump of this machine's clock until the broker's clock has been read. During that
+    /// time, the scheduler cannot know which runs are due.
     bool has_stepped() const { return has_stepped_; }
     bool needs_reading(steady_time now) const { return has_stepped_ || now >= read_again_at_; }
 
     void on_connected() { read_again_at_ = {}; }
 
-    /// Returns by how much this machine's clock was set since the last call.
+    /// Returns how far this machine's clock has jumped since the last call.
     std::chrono::seconds observe(std::chrono::system_clock::time_point wall, steady_time now) {
         const std::chrono::nanoseconds lead = wall.time_since_epoch() - now.time_since_epoch();
         const auto step = std::chrono::round<std::chrono::seconds>(lead - lead_.value_or(lead));

@@ -56,7 +56,8 @@ std::uint64_t parse_value(std::string_view text, const cron_field& field) {
     return value;
 }
 
-/// `*`, `5` or `1-5`. Before a step, `5` extends to the end of the field's range.
+/// Parses `*`, `5` or `1-5`. With a step, as in `5/10`, a single value means the range from that
+/// value to the field's maximum.
 number_range parse_range(std::string_view text, bool has_step, const cron_field& field) {
     if (text == "*")
         return field.range;
@@ -73,7 +74,8 @@ number_range parse_range(std::string_view text, bool has_step, const cron_field&
                                   field.name, text, first, field.range.max, field.range.min, last));
 }
 
-/// The bit for the day of month `L`, or for a day of week such as `mon#1`, `5L` or `L5`.
+/// Returns the cron_pattern bit for the day of month `L`, or for a day of week such as `mon#1`,
+/// `5L` or `L5`. Returns nothing for an ordinary value.
 std::optional<std::size_t> parse_relative_day(std::string_view text, const cron_field& field) {
     const std::string lowered = in_lower_case(text);
     if (&field == &day_field && lowered == "l")

@@ -53,7 +53,8 @@ std::string_view take_name(std::string_view& text) {
 
 /// Removes and returns the NAME of `NAME: WHEN`; "" if the line starts with WHEN.
 std::string_view take_entry_name(std::string_view& line) {
-    // WHEN starts with one of these characters, and has no colon.
+    // WHEN starts with a digit, `*` or `@`, and has no colon. A first word that starts with such a
+    // character is therefore a name only if it ends in a colon.
     const bool may_be_when = line.find_first_of("0123456789*@") == 0;
     std::size_t colon = line.substr(0, line.find_first_of(blanks)).rfind(':');
     if (may_be_when && (colon == std::string_view::npos || colon + 1 != line.find_first_of(blanks)))
@@ -89,14 +90,14 @@ bool looks_like_command(std::string_view queue, std::string_view body) {
            is_one_of(crontab_words, queue) || (queue == "test" && body.starts_with('-'));
 }
 
-/// If a valid QUEUE looks like a mistake, returns what it was probably meant to be, and the remedy.
-/// Otherwise returns "".
+/// If QUEUE is valid but looks like a mistake, returns the text for a warning: what QUEUE
+/// resembles, and the remedy. Otherwise returns "".
 std::string_view doubt_about(const std::string& queue, std::string_view body) {
     if (looks_like_command(queue, body))
         return "a crontab's command or user; put a queue after WHEN, and let its worker run the "
                "command";
     const std::string lowered = in_lower_case(queue);
-    // Zones such as Japan are ordinary words, too.
+    // Some zone names are ordinary words, so a lower-case QUEUE such as `japan` gets no warning.
     const bool may_be_zone = queue != lowered || queue.find('/') != std::string::npos;
     if (may_be_zone && !find_time_zone(queue).empty())
         return "a time zone; set that with a line CRON_TZ=ZONE above";
@@ -126,10 +127,11 @@ entry parse_line(std::string_view line, const zone& local, std::vector<std::stri
     return parse_entry(expression, local, queue, rest, name);
 }
 
-/// Finds entries that would share their runs. Equal entries are distinct only if both have a name.
+/// Finds duplicate entries, which have the same times, queue and body. Such entries are allowed
+/// only if each has its own name; otherwise the history could not tell their runs apart.
 class repeat_finder {
   public:
-    /// Returns the line that `added` repeats, or 0.
+    /// Returns the line number of the earlier entry that `added` duplicates, or 0 if there is none.
     std::size_t add(const entry& added) {
         const bool is_named = !added.name.empty();
         if (is_named && by_key_.contains(added.key))

@@ -23,14 +23,16 @@ namespace {
 using namespace std::chrono_literals;
 
 constexpr std::size_t turn_count_max = 2;
-/// A healthy queue waits only this long for its turn. It then counts as failed, and waits longer
-/// without holding up the healthy queues.
+/// How long the scheduler waits for its turn on a queue whose last turn succeeded. After this time
+/// the turn fails, and the retries wait up to turn_wait_max without holding up the healthy queues.
 constexpr std::chrono::seconds first_wait_max{2};
-/// A turn that takes longer is presumably waiting for a queue without a leader, and no longer
-/// counts towards turn_count_max. It is not aborted, because that would repeat its runs.
+/// A turn that takes longer than this is presumably waiting for a queue without a leader, and no
+/// longer counts towards turn_count_max. The turn is not aborted, because its runs would then be
+/// published again.
 constexpr std::chrono::seconds turn_time_max{45};
 constexpr std::chrono::seconds backoff_max{8};
-constexpr std::chrono::seconds reconnect_pause_max{1}; // short, because an outage misses runs
+/// The pause between attempts to reconnect is short, because runs are missed while disconnected.
+constexpr std::chrono::seconds reconnect_pause_max{1};
 constexpr std::chrono::seconds stop_time_max{5};
 
 } // namespace
@@ -62,7 +64,7 @@ driver::driver(asio::io_context& io, const schedule_options& options,
 int driver::run() {
     const bool reloads = !options_.file.empty();
     if (reloads)
-        std::signal(SIGHUP, SIG_IGN); // so that it does not become a stop signal
+        std::signal(SIGHUP, SIG_IGN); // keeps stop_signals_ from handling SIGHUP
     stop_signals_.start([this](int) { stop(); });
     if (reloads) {
         reload_signal_.add(SIGHUP);
@@ -215,7 +217,7 @@ void driver::advance() {
     if (is_closed_)
         return;
     observe_clock();
-    // A queue without entries gets one turn, to note their removal.
+    // Forget queues that have no entries left, after one turn to record the removal in the history.
     std::erase_if(lanes_, [now = corrected_time()](const auto& each) {
         const lane& work = each.second;
         return work.runs.is_empty() && !work.active &&
@@ -227,7 +229,8 @@ void driver::advance() {
 
     const std::string problem = obstacle();
     if (phase_ == health::service_phase::starting && problem != "starting")
-        phase_ = health::service_phase::ready; // an outage must not delay the boot
+        // Report readiness even if there is a problem, so that an outage does not delay the boot.
+        phase_ = health::service_phase::ready;
     const char* const ready = has_reload_failed_ ? "ready, but the last reload failed" : "ready";
     if (manager_)
         manager_.report(phase_, problem.empty() ? ready : printable(problem), false);
@@ -238,7 +241,8 @@ void driver::advance() {
         start_turns();
 }
 
-/// Only one failing queue takes a turn at a time, which leaves the second turn to healthy queues.
+/// Starts turns for the queues that need one, up to turn_count_max at a time. At most one of these
+/// turns is a retry after a failure, so failing queues cannot crowd out healthy queues.
 void driver::start_turns() {
     const instant now = corrected_time();
     std::size_t count = 0;
@@ -290,8 +294,8 @@ asio::awaitable<void> driver::run_turn(std::string queue, lane& work) {
     }
     const bool was_nacked = work.active->was_nacked();
     work.active.reset();
-    // Once a channel has published to a queue without a leader, it gets nacks until the old
-    // leader's node is back. So the publisher is replaced.
+    // Replace the publisher after a nack. A channel that has published to a queue without a leader
+    // keeps getting nacks until the old leader's node is back.
     // Source: RabbitMQ 3.10.8, rabbit_fifo_client.erl, enqueue/3.
     const auto is_active = [](const auto& each) { return each.second.active != nullptr; };
     if (was_nacked && std::ranges::none_of(lanes_, is_active) && !pool_.is_short_of_channels())
@@ -305,7 +309,9 @@ asio::awaitable<std::optional<advice>> driver::publish_due_runs(const std::strin
     if (!work.is_prepared && has_entries) {
         const bool is_new = co_await work.active->prepare_queues(options_.shared, log_);
         work.is_new = work.is_new || is_new;
-        if (work.problem.empty()) // not during repeated failures, or markers would pile up
+        // await_leader() publishes a marker message. Skip it during repeated failures, or markers
+        // would pile up in the state queue.
+        if (work.problem.empty())
             co_await work.active->await_leader();
         work.is_prepared = true;
     }
@@ -333,8 +339,8 @@ asio::awaitable<std::optional<advice>> driver::publish_due_runs(const std::strin
     co_return problem;
 }
 
-/// A policy can expire the history without a trace, and no queue argument overrides such a policy.
-/// So a missing history gets a warning, unless the state queue is new.
+/// Warns that the history is missing, unless this scheduler has just created the state queue. A
+/// policy can expire the history without a trace, and no queue argument overrides such a policy.
 void driver::report_missing_history(const std::string& queue, const lane& work) {
     const std::string state_queue = schedule_queue_of(queue);
     if (work.is_new && !work.has_history)
@@ -389,7 +395,8 @@ void driver::stop() {
     advance();
 }
 
-/// Does nothing while a turn still has runs to record, until the stop deadline has passed.
+/// Closes the connection and stops the timers, so that the event loop ends. Before the stop
+/// deadline, this does nothing while a turn has published runs that are not yet in the history.
 void driver::close() {
     const bool is_recording = std::ranges::any_of(lanes_, [](const auto& each) {
         return each.second.active && each.second.active->has_unrecorded_runs();

@@ -15,8 +15,9 @@
 
 namespace taskwire::tools::schedule {
 
-/// The running scheduler. It takes a turn for each queue whose planner asks for one, two at a time.
-/// A turn that fails is tried again, and does not hold up the other queues.
+/// The running scheduler. For each queue whose planner has work, it takes a turn, which is
+/// exclusive use of the queue's history (see `turn`). At most two turns run at a time. A turn that
+/// fails is tried again, and does not hold up the other queues.
 /// *Lifetimes*: the arguments are borrowed. *Thread safety*: none; everything on the strand.
 class driver {
   public:
@@ -29,7 +30,7 @@ class driver {
   private:
     using clock = std::chrono::steady_clock;
 
-    /// The work for one queue.
+    /// The scheduler's state for one work queue.
     struct lane {
         explicit lane(std::size_t catch_up) : runs(catch_up) {}
 
@@ -43,7 +44,7 @@ class driver {
         bool has_history = false; // this scheduler has stored a history
         bool is_new = false;      // this scheduler has created the state queue
         bool is_starting = false; // no turn has succeeded since the program started
-        bool is_unusable = false; // the last turn found a mistake in the set-up
+        bool is_unusable = false; // a configuration or permission error at start-up
     };
 
     void load(const std::vector<entry>& entries, bool is_start);
@@ -70,7 +71,7 @@ class driver {
     void stop();
     void close();
 
-    /// Why /ready fails; "" if it does not.
+    /// Why the endpoint /ready fails; "" if the scheduler is ready.
     std::string obstacle() const;
     health::response respond(const health::request& request) const;
 
@@ -83,7 +84,7 @@ class driver {
     connection_watch watch_;
     run_log run_log_;
     client broker_;
-    broker_version version_; // as of the last turn
+    broker_version version_; // the broker's version, read again in each turn
     publisher publisher_;
     std::map<std::string, lane> lanes_; // by queue
     clock_tracker clock_;
@@ -95,7 +96,9 @@ class driver {
     health::service_manager manager_;
     health::service_phase phase_ = health::service_phase::starting;
     std::optional<clock::time_point> stop_deadline_;
-    bool has_had_turn_ = false; // until then, a mistake in the set-up can end the program
+    /// True once a turn has stored a history. Before that, a configuration error can end the
+    /// program.
+    bool has_had_turn_ = false;
     bool has_reload_failed_ = false;
     bool is_closed_ = false;
     exit_code status_ = exit_code::ok;

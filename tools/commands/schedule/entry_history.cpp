@@ -6,11 +6,11 @@ namespace taskwire::tools::schedule {
 
 namespace {
 
-/// This bounds the size of the history. An entry gets a further range only after a gap in its runs,
-/// or from a scheduler with a different clock.
+/// The most ranges that a key keeps, which bounds the size of the history. An entry needs another
+/// range only after a gap in its runs, or when a scheduler has a different clock.
 constexpr std::size_t range_count_max = 8;
 
-// The suffixes of notes, which docs/task-format.md describes.
+// Key suffixes for facts other than runs (see entry_history). docs/task-format.md describes each.
 constexpr const char* removed_note = ".removed";
 constexpr const char* since_note = ".since";
 constexpr const char* loaded_note = ".loaded.";
@@ -88,7 +88,8 @@ void entry_history::add_run(instant run) {
 
 // --- keys
 
-/// The key under which the entry was last scheduled: with its name, or without.
+/// Returns `key` or `unnamed_key`, depending on whether the entry was last scheduled with or
+/// without its name.
 const std::string& entry_history::leading_key() const {
     const std::optional<instant> unnamed_end = end_of(source_.unnamed_key);
     const bool was_unnamed =
@@ -96,8 +97,8 @@ const std::string& entry_history::leading_key() const {
     return was_unnamed ? source_.unnamed_key : source_.key;
 }
 
-/// The key that lists the runs which named entries have added under the unnamed key. Without it,
-/// two entries that differ only in their names would suppress each other's runs.
+/// The key that records which runs under `unnamed_key` came from named entries. Without this
+/// record, two entries that differ only in their names would suppress each other's runs.
 std::string entry_history::copies_key() const {
     return source_.unnamed_key + ".named";
 }
@@ -140,7 +141,7 @@ void entry_history::add_range(const std::string& key, published_range range) {
     ranges.push_back(range);
 }
 
-/// Returns false if the key has the run already.
+/// Records `run` under `key`. Returns false if the run was already recorded there.
 bool entry_history::add_run(const std::string& key, instant run) {
     if (contains(key, run))
         return false;

@@ -11,11 +11,13 @@ namespace taskwire::tools::schedule {
 /// ignored.
 inline constexpr std::chrono::minutes clock_skew_max{1};
 
-/// One entry's part of a history. A named entry also reads and writes the runs under its unnamed
-/// key, so that each run is published once even while only some schedulers know the name.
+/// One entry's part of a history. A named entry also reads and writes its runs under `unnamed_key`,
+/// the key that it would have without a name. So each run is published once even during a deploy in
+/// which only some schedulers have the name.
 ///
-/// Other facts are stored as notes: empty ranges under the entry's key plus a suffix. Release 0.3.0
-/// mistakes notes for another scheduler's entries, and therefore keeps them.
+/// Other facts, such as the removal of the entry, are stored as notes: empty ranges under the
+/// entry's key plus a suffix. A scheduler of release 0.3.0 mistakes notes for another scheduler's
+/// entries, and therefore preserves them.
 /// *Lifetimes*: the arguments are borrowed.
 class entry_history {
   public:
@@ -30,12 +32,13 @@ class entry_history {
     /// True if the runs after end() still have to be published. False if the entry is new, was
     /// removed, or was last scheduled with other times.
     bool is_scheduled() const;
-    /// The end of the latest range, if that is too far in the future.
+    /// Detects a scheduler whose clock is ahead: returns the end of the entry's most recently
+    /// written range if that end is more than clock_skew_max in the future.
     std::optional<instant> other_clock() const;
 
-    /// A scheduler has had the entry since `time`, and takes its first turn for it.
+    /// Call this in a scheduler's first turn for the entry. `time` is when the entry was loaded.
     void on_loaded(instant time);
-    /// A scheduler takes a turn for the runs after `start`.
+    /// Call this in each turn for the entry. The turn publishes only the runs after `start`.
     void on_turn(instant start);
     void on_removed();
     void add_run(instant run);

@@ -15,7 +15,7 @@ namespace taskwire::tools::schedule {
 
 namespace {
 
-/// The options that depend on each other, as typed.
+/// --tz and --from as typed. They are parsed last, because --from depends on the zone.
 struct time_options {
     std::string zone_name = "UTC";
     std::string from;
@@ -154,7 +154,7 @@ std::optional<std::string> parse_schedule_options(const std::vector<std::string>
     check(out.shared);
     if (out.shows_status && out.next_count)
         throw usage_error("give either --status or --next");
-    // $TASKWIRE_JSON may be meant for other subcommands.
+    // Refuse --json only on the command line: $TASKWIRE_JSON may be meant for other subcommands.
     if (out.prints_json && !out.shows_status && std::ranges::count(arguments, "--json") > 0)
         throw usage_error("--json needs --status; for the log, use --log-format json");
     if (!out.name.empty() && !out.file.empty())

@@ -10,7 +10,7 @@ struct schedule_options {
     shared_options shared;
     std::vector<entry> entries;
     std::string file; // "" if the entry is on the command line
-    std::string name; // of the entry on the command line
+    std::string name; // --name: the name of the entry on the command line
     zone local;
     std::size_t catch_up = 1; // how many missed runs of an entry are published
     std::optional<std::chrono::milliseconds> ttl;

@@ -11,7 +11,7 @@ namespace {
 
 using namespace std::chrono_literals;
 
-/// The history keeps at most this many keys of entries that this scheduler does not have.
+/// The history keeps at most this many keys for entries that are not in this scheduler's schedule.
 constexpr std::size_t foreign_entry_count_max = 5000;
 
 /// The number of runs in (after, until], but at most `limit` + 1.
@@ -22,8 +22,8 @@ std::size_t count_runs(const recurrence& rule, instant after, instant until, std
     return count;
 }
 
-/// Returns the run in (after, until] that is followed by exactly `kept` runs, or `after` if there
-/// is none. It bisects, because an outage can span millions of runs.
+/// Returns the last run to skip so that exactly `kept` runs in (after, until] remain, or `after` if
+/// no run has to be skipped. The search bisects, because an outage can span millions of runs.
 instant skip_all_but(std::size_t kept, const recurrence& rule, instant after, instant until) {
     if (count_runs(rule, after, until, kept) <= kept)
         return after;
@@ -43,7 +43,8 @@ std::vector<std::vector<planned_run>> turn_plan::batches() const {
         for (const instant time : entries[index].runs)
             ordered.emplace(std::pair(time, entries[index].source->line), planned_run{time, index});
     std::vector<std::vector<planned_run>> result;
-    std::vector<std::size_t> last_batch(entries.size()); // of each entry, counted from 1
+    // For each entry, the number of the batch that has its latest run, counted from 1.
+    std::vector<std::size_t> last_batch(entries.size());
     for (const auto& [order, run] : ordered) {
         if (last_batch[run.entry_index] == result.size())
             result.emplace_back();
@@ -75,8 +76,8 @@ void planner::set_entries(const std::vector<entry>& entries, instant now, bool m
 
 planner::cursor planner::carry_over(cursor progress, const entry& edited, instant now) {
     if (edited.times_hash != progress.source->times_hash) {
-        // Changed times apply from now, unless the next unpublished run is also due under the new
-        // times.
+        // The edited times apply from now. But if the entry's next unpublished run is already due
+        // and also matches the edited times, that run is still published.
         const instant owed = progress.source->when.next(progress.done_until);
         const bool is_shared = owed <= now && edited.when.next(owed - 1s) == owed;
         progress.done_until = is_shared ? owed - 1s : now;
@@ -137,7 +138,8 @@ entry_plan planner::plan_entry(cursor& progress, entry_history& past, instant no
     past.on_turn(start);
     for (instant run = rule.next(start); run <= now; run = rule.next(run))
         if (past.is_published(run))
-            past.add_run(run); // it may be recorded only under the entry's other key
+            // The run may be recorded under only one of `key` and `unnamed_key`; add it to both.
+            past.add_run(run);
         else
             result.runs.push_back(run);
     return result;
@@ -151,8 +153,9 @@ void planner::record(const turn_plan& turn, history& shared) const {
     forget_oldest_entries(shared);
 }
 
-/// An entry that this scheduler does not have may be obsolete, or may belong to another scheduler.
-/// So such entries are dropped only when there are too many, oldest first.
+/// Drops the oldest history keys of entries that are not in this scheduler's schedule, but only
+/// above foreign_entry_count_max. Such an entry may be obsolete, or may belong to another
+/// scheduler.
 void planner::forget_oldest_entries(history& shared) const {
     std::set<std::string> own_keys;
     for (const auto& [key, progress] : cursors_)
@@ -170,7 +173,8 @@ void planner::commit(const turn_plan& turn) {
     for (const entry_plan& each : turn.entries) {
         const auto found = cursors_.find(each.source->key);
         if (found == cursors_.end() || found->second.source != each.source)
-            continue; // it was reloaded; the next turn finds these runs in the history
+            // The entry was reloaded during the turn. The next turn finds its runs in the history.
+            continue;
         cursor& progress = found->second;
         const bool is_complete = each.confirmed == each.runs.size();
         progress.done_until = is_complete ? turn.now : each.runs[each.confirmed] - 1s;

@@ -16,7 +16,7 @@ class run_log {
     /// Takes each entry's last run from `shared`, which includes the runs of other schedulers.
     void on_recorded(const turn_plan& turn, history& shared);
 
-    /// In the text format of Prometheus.
+    /// Returns the metrics in the text format of Prometheus.
     std::string metrics(bool is_connected, bool is_ready, bool has_reload_failed) const;
 
   private:

@@ -63,7 +63,8 @@ text_row status_row(const entry& source, const entry_status& status) {
             std::string(status.state)};
 }
 
-/// Takes a turn for each queue, because only the active consumer can read a history.
+/// Implements --status. Only the active consumer of a state queue can read the history, so the
+/// check takes a turn for each queue, as a scheduler does.
 class status_check {
   public:
     status_check(admin::session& session, const schedule_options& options)
@@ -125,7 +126,8 @@ asio::awaitable<void> status_check::read_queue(std::string queue) {
                 const std::optional<clock_reading> reading = co_await reader.read_clock();
                 clock_offset_ = reading ? clock_offset(*reading, {}) : std::chrono::seconds{};
             }
-            // A requeue would count towards a delivery limit.
+            // Store the history again instead of requeueing it, because a requeue would count
+            // towards a delivery limit.
             co_await reader.release(queue_history);
         }
         const instant now = current_time() + clock_offset_.value_or(std::chrono::seconds{});

@@ -24,10 +24,12 @@ constexpr std::chrono::seconds marker_wait_max{10};
 constexpr std::chrono::seconds dead_letter_wait_max{5};
 constexpr std::chrono::seconds leader_wait_max{5};
 constexpr std::chrono::milliseconds leader_pause{100};
-/// A long catch-up takes several turns, so it delays neither other queues nor a stop.
+/// A turn starts no further batch of runs after this time. A long catch-up is thus spread over
+/// several turns, and delays neither other queues nor a shutdown.
 constexpr std::chrono::seconds publish_time_max{1};
 
-/// Shared with the publisher's callbacks, which can still be called after an exception.
+/// The outcomes of one batch of runs. The publisher's callbacks share ownership, because they can
+/// still be called after turn::publish() has thrown.
 struct batch_outcomes {
     explicit batch_outcomes(const strand& executor) : added(executor) {}
 
@@ -99,9 +101,9 @@ asio::awaitable<void> turn::declare_state_queue(bool exists) {
     }
 }
 
-/// RabbitMQ 3.10 confirms a second declaration of a quorum queue before the queue has started.
-/// Until then the queue nacks messages, and subscribing to it makes the broker close the
-/// connection.
+/// Publishes markers until the state queue confirms one. RabbitMQ 3.10 confirms a second
+/// declaration of a quorum queue before the queue has started. Until the queue has started, it
+/// nacks messages, and subscribing to it makes the broker close the connection.
 asio::awaitable<void> turn::await_leader() {
     const auto deadline = std::chrono::steady_clock::now() + leader_wait_max;
     wake_up pause(broker_.get_executor());
@@ -116,9 +118,10 @@ asio::awaitable<void> turn::await_leader() {
     }
 }
 
-/// Only a delivery proves that this scheduler is the active consumer, so it publishes a first
-/// marker to be sure of a delivery. The previous scheduler may still store its history behind that
-/// marker. A second marker, published after the first delivery, therefore marks the end.
+/// Only a delivery proves that this scheduler is the active consumer, so acquire() publishes a
+/// marker (a message without state) to be sure of a delivery. The previous scheduler may still
+/// store its history behind that marker. So after the first delivery, acquire() publishes a second
+/// marker, and reads all messages up to the second marker.
 asio::awaitable<history> turn::acquire(std::chrono::seconds wait_max) {
     const consumer_options unlimited{.prefetch_count = 0};
     require_connection();
@@ -126,7 +129,7 @@ asio::awaitable<history> turn::acquire(std::chrono::seconds wait_max) {
         auto token = asio::bind_cancellation_slot(abort_open_.slot(), asio::use_awaitable);
         consumer_ = co_await asio::co_spawn(broker_.get_executor(),
                                             broker_.open_consumer(state_queue_, unlimited), token);
-    } catch (const std::system_error&) { // a cancellation need not be a taskwire::error
+    } catch (const std::system_error&) { // revoke() can cause a plain std::system_error
         require_connection();
         throw;
     }
@@ -144,8 +147,9 @@ asio::awaitable<history> turn::acquire(std::chrono::seconds wait_max) {
     co_return std::move(latest_);
 }
 
-/// The queue dead-letters a rejected marker to itself, stamped with the broker's time. Under an
-/// at-least-once policy, RabbitMQ 3.10 does so only 32 times.
+/// Reads the broker's clock by rejecting a marker: the state queue dead-letters the marker to
+/// itself, stamped with the broker's time. Under an at-least-once dead-letter policy, RabbitMQ 3.10
+/// returns only 32 markers.
 asio::awaitable<std::optional<clock_reading>> turn::read_clock() {
     const delivery marker = co_await read_to_end();
     const std::string nonce(marker.body());
@@ -244,7 +248,7 @@ asio::awaitable<void> turn::release(const history& updated) {
 }
 
 asio::awaitable<void> turn::close() {
-    std::error_code ended; // an error means that it is closed already
+    std::error_code ended; // an error means that the consumer is already closed
     if (consumer_)
         co_await consumer_.close(asio::redirect_error(asio::use_awaitable, ended));
 }

@@ -22,15 +22,15 @@ struct turn_error : std::runtime_error {
     advice why;
 };
 
-/// One scheduler's exclusive use of a queue's history. The history is a message in a queue with a
-/// single active consumer, so the broker gives the turn to one subscriber at a time, and passes it
-/// on when that one's channel or connection ends.
-/// *Lifetimes*: it must outlive its coroutines; the publisher is borrowed.
+/// One scheduler's exclusive use of a work queue's history. The history is a message in the state
+/// queue, QUEUE.schedule, which has a single active consumer. So the broker gives the turn to one
+/// scheduler at a time, and passes the turn on when that scheduler's channel or connection ends.
+/// *Lifetimes*: a turn must outlive its coroutines; the publisher is borrowed.
 /// *Errors*: throws turn_error or taskwire::error.
 class turn {
   public:
-    /// All turns use the `shared` publisher, which the first turn opens. Besides that, a turn uses
-    /// one channel at a time.
+    /// All turns use the `shared` publisher, which the first turn opens. Besides the publisher's
+    /// channel, a turn uses one channel at a time.
     turn(client broker, publisher& shared, std::string queue);
 
     const std::string& state_queue() const { return state_queue_; }
@@ -38,32 +38,33 @@ class turn {
     /// Checks the work queue, or creates it with --create, and declares the state queue. Returns
     /// true if the state queue is new.
     asio::awaitable<bool> prepare_queues(const shared_options& options, reporter& log);
-    /// Returns false if the state queue is missing; otherwise checks it.
+    /// Returns whether the state queue exists. Throws if an existing queue has the wrong arguments.
     asio::awaitable<bool> find_state_queue();
     /// Waits for a state queue that another scheduler may still be creating.
     asio::awaitable<void> await_leader();
 
     /// Waits for the turn, and returns the history.
     asio::awaitable<history> acquire(std::chrono::seconds wait_max);
-    /// Returns nothing if the broker does not return the marker that carries its time.
+    /// Reads the broker's clock from a dead-lettered marker message. Returns nothing if the marker
+    /// does not come back in time.
     asio::awaitable<std::optional<clock_reading>> read_clock();
-    /// Publishes runs until one fails or the turn's time is up, and sets their `confirmed`. Returns
-    /// the failure, if any.
+    /// Publishes runs until one fails or the turn's time is up, and counts the confirmed runs in
+    /// entry_plan::confirmed. Returns the failure, if any.
     asio::awaitable<std::optional<advice>> publish(turn_plan& plan,
                                                    std::optional<std::chrono::milliseconds> ttl);
-    /// Stores the new history, and only then removes the old one.
+    /// Stores the new history, and only then removes the old history from the state queue.
     asio::awaitable<void> release(const history& updated);
     /// Ends the turn, also after an error.
     asio::awaitable<void> close();
 
-    /// Call this when the connection is lost. The client would resume publishing after it
-    /// reconnects, but by then another scheduler may have the turn, so nothing more is published.
+    /// Call this when the connection is lost, to stop the turn from publishing. Otherwise the turn
+    /// would resume after the client reconnects, when another scheduler may hold the history.
     void revoke();
     bool is_revoked() const { return is_revoked_; }
     /// True from the first published task until the history is stored. Ending the turn in that time
     /// repeats runs.
     bool has_unrecorded_runs() const { return has_unrecorded_runs_; }
-    /// True if the broker has nacked one of its messages.
+    /// True if the broker has nacked a message that this turn published.
     bool was_nacked() const { return was_nacked_; }
 
   private:

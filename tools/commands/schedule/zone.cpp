@@ -22,7 +22,7 @@ std::string format_utc(instant time) {
 zone zone::named(std::string_view name) {
     zone result;
     result.name_ = find_time_zone(name);
-    // The zones in right/ expect a clock that counts leap seconds.
+    // The zones in right/ are refused, because they expect a clock that counts leap seconds.
     if (result.name_.empty() || result.name_.starts_with("right/"))
         throw usage_error(fmt::format(
             "unknown time zone '{}'; use a name such as Europe/Berlin, or install tzdata", name));
@@ -36,7 +36,7 @@ void zone::select() const {
     ::tzset();
 }
 
-/// The C library reads a zone's file only when $TZ changes.
+/// Switches $TZ to UTC, because the C library rereads a zone's file only when $TZ changes.
 void zone::forget_rules() {
     zone().select();
 }
@@ -48,8 +48,8 @@ std::chrono::seconds zone::offset_at(instant time) const {
     return std::chrono::seconds{fmt::localtime(time.time_since_epoch().count()).tm_gmtoff};
 }
 
-/// The C library cannot list clock changes, so this searches for one. It assumes that no change is
-/// undone within a day.
+/// The C library cannot list clock changes, so this steps forward a day at a time and then bisects.
+/// The search assumes that no change is undone within a day.
 std::optional<instant> zone::first_change(instant after, instant until) const {
     const std::chrono::seconds offset = offset_at(after);
     instant changed = after;

@@ -65,8 +65,8 @@ class live_view {
         state_.broker = session.context({}).hosts;
     }
 
-    /// An error in the first sample probably means a wrong setting, so it ends the command. Later
-    /// errors are shown as an outage.
+    /// Samples and shows the queues until the command ends. An error in the first sample probably
+    /// means a wrong setting, and ends the command. Later errors are shown as an outage.
     asio::awaitable<int> watch() {
         auto due_at = std::chrono::steady_clock::now();
         state_.queues = co_await reader_.read(queues_);
@@ -147,7 +147,8 @@ class live_view {
     std::vector<std::string> queues_;
     stats::status_reader reader_;
     stats::top_state state_;
-    std::map<std::string, stats::trend> trends_; // by name, because listed queues come and go
+    /// Keyed by queue name, because the management API can list different queues in each sample.
+    std::map<std::string, stats::trend> trends_;
     end_signals signals_;
     wake_up next_sample_;
     std::optional<full_screen> screen_;

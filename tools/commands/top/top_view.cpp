@@ -20,7 +20,7 @@ namespace {
 constexpr std::size_t chart_height_max = 10;
 constexpr std::size_t chart_gap = 3;
 
-/// The parameters of a "select graphic rendition" sequence.
+/// ANSI text styles: the N of the escape sequence `ESC [ N m`.
 namespace style {
 constexpr std::string_view plain;
 constexpr std::string_view heading = "1";
@@ -30,7 +30,7 @@ constexpr std::string_view depth = "36";
 constexpr std::string_view throughput = "32";
 } // namespace style
 
-/// The lines of a screen. What does not fit is left out.
+/// Collects the lines of a screen. Text beyond the screen's width or height is left out.
 class canvas {
   public:
     canvas(screen_size size, bool has_color) : size_(size), has_color_(has_color) {}
@@ -86,7 +86,7 @@ std::string spell_time_left(const trend& queue_trend) {
     return left ? format_duration(*left) : "-";
 }
 
-/// Greater for a queue that needs attention more urgently.
+/// Returns a sort key that is greater for a queue that needs attention more urgently.
 auto trouble_of(const queue_status& queue) {
     const bool is_unserved = queue.ready > 0U && queue.consumers == 0U && queue.workers.empty();
     const bool has_sick_worker =
@@ -97,7 +97,8 @@ auto trouble_of(const queue_status& queue) {
                       has_sick_worker, queue.failed > 0U, is_unserved, queue.ready > 0U);
 }
 
-/// Drops columns from the right, and then shortens the names, so that the state stays visible.
+/// Fits the queue table into `width`. Drops columns from the right, except the last, and then
+/// shortens the queue names, so that the last column, the queue's state, stays visible.
 std::vector<std::string> fit_queue_rows(std::vector<text_row> rows, std::size_t width) {
     constexpr std::size_t column_count_min = 3; // name, ready and state
     constexpr std::size_t name_width_min = 5;
@@ -116,8 +117,8 @@ std::vector<std::string> fit_queue_rows(std::vector<text_row> rows, std::size_t 
     }
 }
 
-/// The rows of `status`, with rates in place of the number of workers, which are listed below.
-/// If not all fit, the queues in trouble come first.
+/// The queue table of `taskwire status`, with rates in place of the number of workers, because
+/// `top` lists the workers separately. If not all queues fit, those that need attention come first.
 std::vector<std::string> queue_lines(const top_state& state, screen_size room) {
     constexpr std::ptrdiff_t workers_column = 5;
     std::vector<text_row> rows = queue_rows(state.queues);
@@ -156,7 +157,8 @@ std::vector<std::string> mark_cuts(std::vector<std::string> lines, std::size_t w
     return lines;
 }
 
-/// On a narrow screen, the WORKER column and then the QUEUE column make room for STDERR.
+/// The table of running tasks, oldest first. On a narrow screen, the WORKER column and then the
+/// QUEUE column are dropped to make room for STDERR.
 std::vector<std::string> task_lines(const std::vector<queue_status>& queues, std::size_t width) {
     constexpr std::size_t stderr_width_min = 30;
     std::vector<std::pair<std::chrono::milliseconds, text_row>> tasks;
@@ -247,7 +249,7 @@ std::vector<std::string> render_screen(const top_state& state, screen_size size,
     }
     if (const std::string unchecked = describe_unchecked(state.queues); !unchecked.empty())
         screen.add(unchecked, style::faint);
-    // The charts get up to half of the rest.
+    // The charts get up to half of the remaining lines.
     const std::size_t share = screen.room() / 2 / std::max<std::size_t>(state.queues.size(), 1);
     if (share > chart_head_height && size.width >= chart_width_min)
         for (std::size_t index = 0; index < state.queues.size(); ++index)

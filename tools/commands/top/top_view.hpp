@@ -11,9 +11,9 @@
 namespace taskwire::tools::stats {
 
 struct top_state {
-    std::string broker = {}; // its hosts
-    std::string time = {};   // of the last sample
-    std::string outage = {}; // why the last sample is missing; "" if it is not
+    std::string broker = {}; // the broker's hosts
+    std::string time = {};   // the time of the last sample
+    std::string outage = {}; // why the last sample failed; "" if it succeeded
     std::vector<queue_status> queues = {};
     std::vector<trend> trends = {}; // in the order of `queues`
 };
@@ -23,7 +23,7 @@ struct screen_size {
     std::size_t height = 24;
 };
 
-/// At most `size.height` lines that fit its width.
+/// Returns the screen as at most `size.height` lines, none wider than `size.width`.
 std::vector<std::string> render_screen(const top_state& state, screen_size size, bool has_color);
 
 /// A line for each queue, for a log or a pipe.

@@ -30,7 +30,8 @@ void trend::add(const queue_status& status, time_point time) {
 }
 
 std::size_t trend::first_recent(std::size_t last) const {
-    std::vector<std::size_t> ends; // the samples that end a counted interval, newest first
+    // The samples that end an interval which counts towards smoothing_count, newest first.
+    std::vector<std::size_t> ends;
     for (std::size_t index = last; index > 0 && ends.size() <= smoothing_count; --index)
         if (!samples_[index].is_mid_task)
             ends.push_back(index);
@@ -39,7 +40,8 @@ std::size_t trend::first_recent(std::size_t last) const {
     const std::size_t span = ends.front() - ends.back();
     if (last - ends.front() >= span) // the tasks have stalled, so the old rate no longer applies
         return ends.front();
-    // A window of constant length keeps the rate steady between two completions.
+    // Start `span` samples back: a window of constant length keeps the rate steady from one
+    // finished task to the next.
     return std::min(last - span, ends[smoothing_count - 1] - 1);
 }
 

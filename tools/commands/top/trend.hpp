@@ -19,8 +19,8 @@ class trend {
   public:
     using time_point = std::chrono::steady_clock::time_point;
     static constexpr std::size_t sample_count_max = 400;
-    /// Rates are averages over this many intervals. An interval in which tasks ran but none
-    /// finished does not count towards this number.
+    /// Rates are averages over this many intervals between samples. An interval in which tasks ran
+    /// but none finished does not count towards this number.
     static constexpr std::size_t smoothing_count = 5;
 
     void add(const queue_status& status, time_point time);
@@ -31,7 +31,7 @@ class trend {
     /// Empty unless the queue is shrinking.
     std::optional<std::chrono::seconds> time_until_empty() const;
 
-    /// One for each sample, oldest first.
+    /// The ready tasks (depths) or the outgoing rate (throughputs) at each sample, oldest first.
     std::vector<std::optional<double>> depths() const;
     std::vector<std::optional<double>> throughputs() const;
 
@@ -39,15 +39,15 @@ class trend {
     struct sample {
         time_point time;
         count ready;
-        count unfinished;         // ready, waiting, prefetched or running
-        count finished;           // since the sample before
+        count unfinished;         // tasks that are ready, waiting, prefetched or running
+        count finished;           // tasks finished since the previous sample
         bool is_mid_task = false; // tasks are running, and none has finished
     };
 
     /// The growth of `unfinished` per second.
     std::optional<double> growth() const;
     std::optional<double> rate_out_at(std::size_t last) const;
-    /// The sample at which the average up to sample `last` starts.
+    /// The index of the first sample of the averaging window that ends at sample `last`.
     std::size_t first_recent(std::size_t last) const;
     double seconds_since(std::size_t index) const;
 

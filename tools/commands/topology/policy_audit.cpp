@@ -23,11 +23,11 @@ using management::policy_set;
 struct audited_queue {
     management::queue_info info;
     queue_role role;
-    std::string label;        // its name, or "mails.retry.*" for all of that role
-    std::string failed_queue; // of its work queue
+    std::string label;        // the queue's name, or a pattern such as "mails.retry.*"
+    std::string failed_queue; // the failed queue of the work queue that this queue belongs to
 };
 
-/// The role and the label of a queue, if it belongs to that work queue.
+/// Returns the role and the label of `queue`, or nothing if it does not belong to `owner`.
 std::optional<std::pair<queue_role, std::string>> classify(const management::queue_info& queue,
                                                            const work_queue_names& owner,
                                                            const std::string& limit_name) {
@@ -50,8 +50,9 @@ std::optional<std::pair<queue_role, std::string>> classify(const management::que
     return std::nullopt;
 }
 
-/// The queues of the work queues in `options`, ordered by role: those that exist, those that are
-/// planned, and an example of the lease and reply queues, which get random names.
+/// Returns the queues that belong to the work queues in `options`, ordered by role. They include
+/// existing and planned queues. Lease and reply queues get random names, so an example of each is
+/// added.
 std::vector<audited_queue> audited_queues(const topology_options& options,
                                           std::vector<management::queue_info> listed,
                                           std::vector<planned_queue> planned) {
@@ -77,12 +78,12 @@ std::vector<audited_queue> audited_queues(const topology_options& options,
     return result;
 }
 
-/// One key of a policy, or one argument of a queue, and what it does.
+/// One key of a policy, or one argument of a queue, with its effects on the audited queues.
 struct cause {
     std::string key;
     management::setting setting;
     std::string queue;                                           // one of the affected queues
-    std::map<const policy_rule*, std::set<std::string>> effects; // with the affected labels
+    std::map<const policy_rule*, std::set<std::string>> effects; // the queues' labels, by rule
     bool is_finding = false;
     bool is_certain = false;
 };
@@ -117,8 +118,9 @@ std::map<std::string, cause> find_causes(const std::vector<audited_queue>& queue
     return result;
 }
 
-/// Adds the findings that would take the place of a corrected one: a user policy and an operator
-/// policy can set the same key.
+/// Adds to `causes` the findings of `others` that have the same key as a finding in `causes`. A
+/// user policy and an operator policy can set the same key, so correcting one would expose the
+/// other.
 void add_masked(std::map<std::string, cause>& causes, const std::map<std::string, cause>& others) {
     for (const auto& other : others) {
         const auto masks = [&other](const auto& each) {
@@ -129,7 +131,7 @@ void add_masked(std::map<std::string, cause>& causes, const std::map<std::string
     }
 }
 
-/// The recommended policy for all audited queues, with a free name and the highest priority.
+/// The recommended policy for all audited queues, with an unused name and the highest priority.
 policy plan_safe_policy(const topology_options& options, const policy_set& existing) {
     std::set<std::string> patterns;
     for (const auto& [work, failed] : options.queues) {
@@ -158,7 +160,8 @@ std::string command_to_set(const policy& wanted, const std::string& vhost) {
                        shell_operands({wanted.name, wanted.pattern, wanted.definition.dump()}));
 }
 
-/// For a finding that the safe policy does not correct: an argument, or an operator policy.
+/// Returns the command that fixes a finding which the `safe` policy does not correct, because the
+/// finding comes from a queue argument or an operator policy.
 std::string other_fix(const cause& found, const policy& safe, const std::string& vhost) {
     if (found.setting.source == nullptr)
         return fmt::format("taskwire move --create {}  # then use that queue instead",
@@ -182,7 +185,7 @@ std::string describe_cause(const std::string& headline, const cause& found) {
 
 void audit_queue_limit(const std::vector<planned_queue>& planned, const vhost_facts& vhost,
                        policy_report& report) {
-    constexpr std::size_t temporary_count = 3; // a roll call, a lease and a reply queue
+    constexpr std::size_t temporary_count = 3; // a roll-call queue, a lease queue, a reply queue
     std::size_t needed = vhost.queues.size() + temporary_count;
     for (const planned_queue& each : planned)
         if (std::ranges::count(vhost.queues, each.name(), &management::queue_info::name) == 0)

@@ -23,9 +23,9 @@ struct policy_report {
     std::size_t finding_count = 0;
 };
 
-/// Checks all related queues against policy_rules(). Each key of a policy is reported once, with
-/// its effects on all queues. A policy that may or may not apply is reported too, and marked as
-/// such.
+/// Checks the work queues in `options` and their related queues against policy_rules(). Each key of
+/// a policy is reported once, with its effects on all queues. A policy that may or may not apply is
+/// reported too, and marked as uncertain.
 policy_report audit_policies(const topology_options& options,
                              const std::vector<planned_queue>& planned, const vhost_facts& vhost);
 

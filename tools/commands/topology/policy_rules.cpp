@@ -15,7 +15,7 @@ bool is_zero(const rule_input& queue) {
     return queue.value == 0;
 }
 
-/// The slowest shared rate is 1/d.
+/// The slowest shared rate is one start per day, so a longer TTL or expiry loses no record in use.
 bool is_under_a_day(const rule_input& queue) {
     return queue.value < std::chrono::milliseconds{std::chrono::days{1}}.count();
 }
@@ -42,7 +42,8 @@ bool delays_requeues(const rule_input& queue) {
     return queue.settings.is_quorum && queue.value != "disabled";
 }
 
-/// Older brokers never settle a dead letter whose target is its own queue.
+/// True if dead letters would pile up in a schedule's queue. That queue dead-letters to itself, and
+/// with the at-least-once strategy, older brokers never settle such a dead letter.
 bool leaks_dead_letters(const rule_input& queue) {
     const broker_version fixed_in =
         queue.version.minor == 11 ? broker_version{3, 11, 20} : broker_version{3, 12, 2};
@@ -116,7 +117,8 @@ std::span<const policy_rule> policy_rules() {
 }
 
 const policy_rule* find_rule(std::string_view key, queue_role role, const rule_input& input) {
-    if (key == "max-length-bytes" && role != queue_role::starts) // records have no body
+    // A limit in bytes acts like max-length, except on a shared rate's records, which have no body.
+    if (key == "max-length-bytes" && role != queue_role::starts)
         key = "max-length";
     for (const policy_rule& rule : policy_rules())
         if (rule.key == key && std::ranges::count(rule.roles, role) > 0 && rule.applies(input))

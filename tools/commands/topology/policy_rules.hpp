@@ -9,10 +9,11 @@
 
 namespace taskwire::tools::topology {
 
-/// `starts` holds the records of a shared rate. The other queues of a limit hold no messages.
+/// What taskwire uses a queue for. A `starts` queue records the task starts of a shared rate. The
+/// other queues of a shared limit hold no messages, so they are not audited.
 enum class queue_role { work, retry, lease, failed, reply, schedule, starts };
 
-/// A queue on which a rule's key is set to `value`.
+/// What a rule examines: the `value` of the rule's key on a queue, and the context of that queue.
 struct rule_input {
     const nlohmann::json& value;
     const management::queue_settings& settings;
@@ -20,7 +21,8 @@ struct rule_input {
     broker_version version;
 };
 
-/// A `finding` needs a correction. A `note` loses and hides nothing in ordinary use.
+/// A `finding` is a setting that must be corrected. A `note` is a setting that neither loses nor
+/// hides tasks in ordinary use.
 enum class rule_level { finding, note };
 
 /// What a key of a policy does to queues in certain roles.
@@ -29,10 +31,11 @@ struct policy_rule {
     std::vector<queue_role> roles;
     bool (*applies)(const rule_input&);
     rule_level level;
-    std::string_view effect; // {} is the value
+    std::string_view effect; // the text for the report; {} stands for the key's value
 };
 
-/// The table in docs/hosted-brokers.md is checked against this one.
+/// All rules, in the order in which find_rule() tries them. The table in
+/// tools/docs/hosted-brokers.md is checked against these rules.
 std::span<const policy_rule> policy_rules();
 
 /// Returns the first rule that applies, or null if the key is harmless for this queue.

@@ -62,7 +62,7 @@ command_table table_of(wait_options& out) {
     return table;
 }
 
-/// "7 ready, 2 running, 0 waiting, 1 failed; mails is paused"
+/// Returns a line such as "7 ready, 2 running, 0 waiting, 1 failed; mails is paused".
 std::string describe_progress(const std::vector<stats::queue_status>& queues) {
     const auto total = [&queues](auto count_in) {
         stats::count sum = 0;
@@ -151,8 +151,8 @@ class waiter {
         }
     }
 
-    /// Returns true if the wait survives this error. An error before the first sample probably
-    /// means a wrong setting, so it ends the command.
+    /// Returns true if the command should keep waiting after this error. An error before the first
+    /// sample probably means a wrong setting, and ends the command.
     bool tolerates(const advice& outage) {
         completion_.reset();
         if (!is_stopped_ && !queues_.empty())

@@ -7,16 +7,16 @@
 
 namespace taskwire::tools::worker {
 
-/// When a request can block or close its connection.
+/// The condition under which a request can block or close the connection that carries it.
 enum class request_risk {
     none,
     alarm,          // the request publishes, so a broker alarm can block it
-    without_leader, // a basic.get, which can close it if the queue has no leader
-    always,         // see refusal_may_overflow
+    without_leader, // a basic.get, which can close the connection if the queue has no leader
+    always,         // any refusal can close the connection; see refusal_may_overflow
 };
 
 /// The connection pool of a worker. RabbitMQ closes a connection that exceeds a limit on channels,
-/// so services open none on the main connection while a task is running, unless the control
+/// so services open no channel on the main connection while a task is running, unless the control
 /// connection is unusable. *Lifetimes*: the scheduler is borrowed.
 class connections : public connection_pool {
   public:
@@ -25,7 +25,8 @@ class connections : public connection_pool {
 
     control_channel& control() { return control_; }
     asio::awaitable<side_channel> open_side_channel(request_risk risk = request_risk::none);
-    /// True if the refusal of any request about the worker's queues can close its connection.
+    /// True if the broker may close the connection when it refuses a request about one of the
+    /// worker's queues; see refusal_may_overflow.
     bool may_overflow() const { return may_overflow_; }
     /// True if a service may open a channel on the main connection now.
     bool may_use_main() const {

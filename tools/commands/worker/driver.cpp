@@ -18,7 +18,7 @@ namespace {
 
 using scheduling::scheduler;
 
-/// Older versions ignore x-consumer-timeout.
+/// Older RabbitMQ versions ignore x-consumer-timeout.
 constexpr broker_version honours_consumer_timeout{4, 3, 0};
 constexpr std::chrono::milliseconds longest_task = std::chrono::hours{24 * 365};
 constexpr std::chrono::seconds leases_end_time_max{5};
@@ -29,7 +29,8 @@ constexpr std::chrono::seconds space_wait_max{10};
 /// How much a connection may read ahead while the worker waits for buffer space.
 constexpr std::size_t read_ahead_bytes_max = std::size_t{1} << 20U;
 
-/// A consumer's channel becomes free only when its task has ended.
+/// The limit for each wait in lend_channel(). It is long because a consumer's channel becomes free
+/// only when the consumer's task has ended.
 constexpr std::chrono::hours lending_time_max{1};
 
 bool extends_timeout(const scheduling::scheduler_options& options) {
@@ -144,7 +145,8 @@ void driver::on_reconnected() {
         asio::co_spawn(strand_, on_connected(), escalate);
 }
 
-/// The nodes of a cluster that is being upgraded differ, so each connection is asked its version.
+/// Reads the broker's version after every connect, because the nodes of a cluster can run different
+/// versions during an upgrade.
 asio::awaitable<void> driver::on_connected() {
     try {
         const table server = co_await pool_.main().server_properties();
@@ -172,8 +174,8 @@ asio::awaitable<void> driver::close_runner(std::function<bool()> is_hurried) {
     }
 }
 
-/// The scheduler does not wait for a slow fetch, but such a fetch can still hold back
-/// acknowledgements.
+/// First waits for the acknowledgements that a slow fetch is holding back, because the scheduler
+/// does not wait for such a fetch.
 asio::awaitable<bool> driver::collect_receipts() {
     co_await await_change([this] { return !acks_.holds_any(); }, fetch_end_time_max);
     if (acks_.holds_any())
@@ -259,7 +261,7 @@ void driver::free_channels() {
     call(&scheduler::free_spared_channel);
 }
 
-/// Waits until the condition holds, for `time_max` at most. It is checked after each
+/// Waits until the condition holds, for `time_max` at most. The condition is checked after each
 /// execute_actions().
 asio::awaitable<void> driver::await_change(std::function<bool()> condition,
                                            std::chrono::milliseconds time_max) {
@@ -310,7 +312,7 @@ cancel_progress driver::on_cancel_request(std::size_t queue, cancel_request requ
                                           const std::string& worker_id) {
     if (options_.refuses_cancel)
         return {.refusal = "it has --no-cancel"};
-    if (!options_.runs_commands()) // it cannot take back what it has written
+    if (!options_.runs_commands()) // the worker cannot take back what it has printed
         return {.refusal = "it prints its tasks"};
     const cancellations::response response = cancellations_[queue].on_request(
         std::move(request), worker_id, scheduler_, queue, held_, clock::now());

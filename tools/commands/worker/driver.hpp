@@ -43,8 +43,8 @@ class driver {
         std::function<void(std::size_t)> on_available;
         std::function<void(std::size_t, const error&)> on_consumer_failed;
         std::function<void(std::size_t, const error&)> on_fetch_failed;
-        /// Reads the queue's remaining traits, which decide whether a lease may cancel the consumer
-        /// of its task.
+        /// Reads the queue's traits that are still unknown. The traits decide whether a consumer
+        /// may be cancelled when its task moves to a lease.
         std::function<asio::awaitable<void>(std::size_t)> complete_traits;
     };
 
@@ -76,8 +76,9 @@ class driver {
     /// Kills the running commands at once, and reports nothing.
     void kill();
     bool is_lending() const { return is_lending_; }
-    /// Closes a consumer's channel and runs `operation`, for when the broker allows no further
-    /// channel. The worker takes no task meanwhile. During a drain, `operation` is skipped.
+    /// Closes a consumer's channel, so that `operation` can open a channel although the broker's
+    /// channel limit is reached. The worker takes no task meanwhile. During a drain, `operation` is
+    /// skipped.
     asio::awaitable<void> lend_channel(std::function<asio::awaitable<void>()> operation);
     /// The last resort at a channel limit: releases the channels of consumers that the scheduler no
     /// longer wants.
@@ -88,19 +89,22 @@ class driver {
     std::vector<const queue_consumer*> consumers(std::size_t queue) const;
     /// How many of this worker's consumers the broker has registered on the queue.
     std::size_t consumer_count(std::size_t queue) const;
-    /// How many further consumers the broker counts for this worker. A quorum queue counts a
-    /// cancelled consumer, and each basic.get, until their tasks are settled.
+    /// How many consumers the broker counts for this worker in addition to consumer_count(). A
+    /// quorum queue counts a cancelled consumer, and each basic.get, as a consumer until their
+    /// tasks are settled.
     std::size_t lingering_consumer_count(std::size_t queue) const;
     ack_receipts& receipts() { return receipts_; }
-    /// Returns false if an acknowledgement may be lost. A further task can arrive meanwhile.
+    /// Waits until the broker has received the last acknowledgements. Returns false if one of them
+    /// may be lost. Another task can be delivered during the wait.
     asio::awaitable<bool> collect_receipts();
-    /// Waits until the runner's long-lived children have exited. All runs must have ended.
+    /// Waits until the runner's long-lived children have exited. All runs must have ended. Once
+    /// `is_hurried` returns true, the children are terminated.
     asio::awaitable<void> close_runner(std::function<bool()> is_hurried);
-    /// Closes the channels, after all acknowledgements.
+    /// Closes the channels of all consumers and fetchers. Call it after the last acknowledgement.
     asio::awaitable<void> close();
     /// Awaits the deletion of all leases, for 5 s at most.
     asio::awaitable<void> end_leases();
-    /// Lets the event loop end.
+    /// Stops the timer, which would otherwise keep the event loop running.
     void stop_timers() { alarm_.stop(); }
 
   private:
@@ -156,10 +160,10 @@ class driver {
     ack_receipts receipts_{pool_, queues_, scheduler_};
     ack_sender acks_;
     delivery_sink sink_;
-    std::map<std::size_t, queue_consumer> consumers_;          // by the scheduler's numbers
+    std::map<std::size_t, queue_consumer> consumers_;          // by consumer number
     std::deque<fetcher> fetchers_;                             // by queue
     std::vector<cancellations> cancellations_{queues_.size()}; // by queue
-    std::vector<const held_delivery*> run_tasks_;              // kept for its capacity
+    std::vector<const held_delivery*> run_tasks_;              // reused to avoid allocations
     alarm_clock alarm_;
     std::vector<std::shared_ptr<wake_up>> waiters_; // woken after each execute_actions()
     bool is_lending_ = false;

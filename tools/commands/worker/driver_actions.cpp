@@ -25,8 +25,9 @@ void driver::execute_actions() {
         std::visit([this](const auto& each) { execute(each); }, *next);
     }
     is_executing_ = false;
-    // Tasks that are handed back during a drain share one acknowledgement, because a channel that
-    // closes may lose all but the first 32. Source: RabbitMQ, rabbit_fifo_client.erl, settle/3.
+    // During a drain, acknowledgements wait for the outstanding confirms, so that the tasks that
+    // are handed back share one acknowledgement. A channel that closes may lose all but its first
+    // 32 acknowledgements. Source: RabbitMQ, rabbit_fifo_client.erl, settle/3.
     if (!scheduler_.is_draining() || !scheduler_.awaits_any_confirm() || acks_.has_urgent())
         acks_.flush();
     alarm_.ring_by(scheduler_.deadline(), [this] { call(&scheduler::on_deadline); });
@@ -88,7 +89,8 @@ void driver::execute(const action::run& request) {
     for (const scheduling::delivery_number each : request.batch)
         run_tasks_.push_back(&held_.at(each));
     const std::size_t other_bytes = held_.bytes() - run_tasks_.front()->message->size();
-    // The buffer is over its limit, because the consumer could not wait for space any longer.
+    // Do not run the task now if the buffer is over its limit. That happens when the consumer could
+    // not wait for space any longer.
     if (traits_.buffer_limit && other_bytes >= *traits_.buffer_limit) {
         return scheduler_.on_runs_ended({&request.slot, 1},
                                         {.status = scheduling::run_status::not_now}, clock::now());
@@ -135,7 +137,7 @@ asio::awaitable<scheduling::lease_answer> driver::lease_step(action::lease reque
 
 void driver::execute(const action::delete_lease& request) {
     using scheduling::removal;
-    spawn(queues_.front().leases.remove(request.queue), // any queue's client will do
+    spawn(queues_.front().leases.remove(request.queue), // any lease_client can delete it
           [this, queue = request.queue](const std::optional<error>& fault) {
               const bool is_refused = fault && fault->code() == reply_code::access_refused;
               const removal result = !fault       ? removal::done

@@ -13,14 +13,14 @@ struct stop_limits {
     std::optional<std::chrono::milliseconds> max_time = {};
     std::optional<std::chrono::milliseconds> drain_timeout = {};
     std::chrono::milliseconds kill_after{0};
-    /// The time allowed for handing tasks back and closing the connections. That takes less than
-    /// half as long, even if the broker does not answer.
+    /// The time allowed for handing tasks back and closing the connections. These steps need less
+    /// than half of this time, even if the broker does not answer.
     std::chrono::milliseconds cleanup_time{60'000};
     /// The time allowed after the third signal, when the worker only has to exit.
     std::chrono::milliseconds exit_time{5'000};
 };
 
-/// The few facts about a stopping worker that tell whether it may still wait.
+/// The state of a stopping worker, from which stop_timer decides whether the stop is overdue.
 struct stop_progress {
     int signal_count = 0;
     bool is_aborted = false; // the worker terminates its commands without a second signal
@@ -30,8 +30,8 @@ struct stop_progress {
 };
 
 /// Decides when a stop is overdue. It deliberately shares no code and no state with
-/// scheduling::lifecycle, whose bugs it has to catch. Its time starts with the stop. *Thread
-/// safety*: none.
+/// scheduling::lifecycle, whose bugs it has to catch. Time is counted from the start of the stop.
+/// *Thread safety*: none.
 class stop_timer {
   public:
     using duration = std::chrono::milliseconds;

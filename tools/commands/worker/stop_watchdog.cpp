@@ -64,8 +64,8 @@ void stop_watchdog::on_abort() {
     ::sem_post(&watchdog_wakeup);
 }
 
-/// It counts ticks instead of reading the clock: a worker that was suspended during its stop must
-/// get the rest of its time.
+/// The thread's main loop. It counts ticks instead of reading the clock, so that time during which
+/// the worker was suspended does not count towards the stop's deadline.
 void stop_watchdog::watch() const {
     while (!is_cancelled_ && !is_aborted_ && end_request_count() == 0 &&
            clock::now() < max_time_at_)
@@ -81,7 +81,7 @@ void stop_watchdog::watch() const {
 }
 
 void stop_watchdog::exit_process() const {
-    ::alarm(exit_alarm_s); // poll() cannot tell that a write to a file will block
+    ::alarm(exit_alarm_s); // in case the write blocks: poll() cannot predict that for a file
     pollfd log{.fd = STDERR_FILENO, .events = POLLOUT, .revents = 0};
     if (::poll(&log, 1, stderr_wait_ms) > 0)
         write_all(STDERR_FILENO, message_());

@@ -36,7 +36,7 @@ class stop_watchdog {
     void on_command_end() { --running_commands_; }
     void on_stdout_written(std::uint64_t total_bytes) { stdout_bytes_ = total_bytes; }
     void on_confirm() { ++confirm_count_; }
-    /// The worker stops and terminates its commands, as after a second signal.
+    /// Call it when the worker stops and terminates its commands, as after a second signal.
     void on_abort();
 
   private:

@@ -9,7 +9,7 @@ namespace taskwire::tools {
 namespace {
 
 struct foreign_option {
-    std::string_view subcommand; // "" for all
+    std::string_view subcommand; // "" for all subcommands
     std::string_view names;
     std::string_view advice;
 };

@@ -32,7 +32,7 @@ class log_record {
     nlohmann::ordered_json fields_;
 };
 
-/// A message that is about no task; see reporter::formatter.
+/// Formats a message that concerns no task as a JSON line. Usable as a reporter::formatter.
 std::string message_json(std::string_view level, std::string_view text, std::string_view remedy);
 
 } // namespace taskwire::tools

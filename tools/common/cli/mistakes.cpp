@@ -14,7 +14,8 @@ namespace taskwire::tools {
 
 namespace {
 
-/// What word processors and web pages make of '-' and "--": U+2010 to U+2015, and the minus sign.
+/// The characters that word processors and web pages substitute for '-' and "--": U+2010 to U+2015,
+/// and the minus sign.
 constexpr std::array<std::string_view, 7> long_dashes{"\u2010", "\u2011", "\u2012", "\u2013",
                                                       "\u2014", "\u2015", "\u2212"};
 
@@ -31,13 +32,13 @@ std::string_view without_dashes(std::string_view text) {
     return text;
 }
 
-/// The name in `--name=value`, and in what was meant to be one.
+/// Returns the part before any `=`: `--name` for `--name=value`.
 std::string_view name_in(std::string_view argument) {
     return argument.substr(0, argument.find('='));
 }
 
-/// The argument as an error may show it. Only what looks like an option's name is shown, such as
-/// `-mails`. Anything else may be a password, and is cut to `-p…`.
+/// Returns the argument in a form that is safe to print in an error. Only what looks like an
+/// option's name is shown, such as `-mails`. Anything else may be a password, and is cut to `-p…`.
 std::string shown(std::string_view argument) {
     const std::string_view name = name_in(argument);
     const std::string_view letters = without_dashes(name);
@@ -60,14 +61,14 @@ bool is_long_option(const command_table& table, std::string_view name) {
     const std::string problem = argument.front() == '-'
                                     ? fmt::format("unknown option '{}'", shown(argument))
                                     : fmt::format("'{}' starts with a long dash", shown(argument));
-    const bool has_number = name.find_first_of("0123456789") == 2; // -P4
+    const bool has_number = name.find_first_of("0123456789") == 2; // as in -P4
     const std::string_view advice =
         advise_on_foreign_option(table.name, has_number ? name.substr(0, 2) : name);
     if (!advice.empty())
         throw usage_error(fmt::format("{}; {}", problem, advice));
     if (const std::string meant = nearest_option(table, letters); !meant.empty()) {
         const std::string value = argument.substr(name.size());
-        // A short option would take the `=` for a part of its value.
+        // With `=value`, suggest the long name: a short option would read `=` as part of the value.
         const std::string right = value.empty() ? meant : table.find(meant)->long_name() + value;
         const bool is_sure = is_surely_meant(letters, without_dashes(meant));
         throw usage_error(fmt::format("{}; did you mean {}?", problem, meant),
@@ -81,7 +82,7 @@ bool is_long_option(const command_table& table, std::string_view name) {
         fmt::format("{}; put -- before {} that starts with '-'", problem, table.operands));
 }
 
-/// True if `value` is an argument of its own, behind a name of its option.
+/// True if `value` was typed as a separate argument after its option, as in `--delay 5s`.
 bool follows_its_option(const parsed_arguments::given_value& value,
                         const argument_list& arguments) {
     const auto is_pair = [&value](const std::string& name, const std::string& next) {
@@ -108,7 +109,8 @@ void check_value(const command_table& table, const argument_list& arguments,
         throw usage_error(fmt::format("{} {}", option_name, fault));
 }
 
-/// Finds the argument that `unclaimed` is the rest of. From `-qx`, CLI11 takes -q and leaves `-x`.
+/// Returns the argument as it was typed, of which `unclaimed` may be only the remainder. For
+/// example, from `-qx` CLI11 takes -q and leaves `-x` unclaimed.
 std::string origin_of(const std::string& unclaimed, const argument_list& arguments) {
     if (std::ranges::count(arguments, unclaimed) > 0)
         return unclaimed;

@@ -8,7 +8,7 @@
 
 namespace taskwire::tools {
 
-/// What CLI11 has made of the arguments.
+/// The arguments as CLI11 has parsed them.
 struct parsed_arguments {
     struct given_value {
         const option* row;
@@ -20,14 +20,15 @@ struct parsed_arguments {
     std::vector<std::string> literals; // all other arguments that are neither option nor value
 };
 
-/// Refuses what CLI11 accepts but nobody means: it reads `-delay` as `-d elay`, an option as the
-/// value of the one before it, and an option with a pasted long dash (–) as an operand. Also
-/// refuses unknown options, and values that their option cannot have.
-/// *Errors*: throws usage_error. Its text has no values: they may be secrets.
+/// Refuses typing mistakes that CLI11 accepts. CLI11 reads `-delay` as `-d elay`, takes an option
+/// for the value of the preceding option, and takes an option with a pasted long dash (–) for an
+/// operand. This function also refuses unknown options and invalid values.
+/// *Errors*: throws usage_error. The message omits option values, because they may be secrets.
 void refuse_mistakes(const command_table& table, const std::vector<std::string>& arguments,
                      const parsed_arguments& parsed);
 
-/// `--delay` for `delya`, `-q` for `q`; "" if no option is near.
+/// Returns the option that `typed` most resembles: `--delay` for `delya`, `-q` for `q`. Returns ""
+/// if no option is similar.
 std::string nearest_option(const command_table& table, std::string_view typed);
 
 } // namespace taskwire::tools

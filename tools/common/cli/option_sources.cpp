@@ -46,7 +46,8 @@ option_values read_config(const command_table& table, const std::string& path,
     option_values result;
     for (const config_entry& entry : read_config_file(path, table.section, warnings)) {
         const option* known = table.find("--" + entry.name);
-        // The operating commands read the worker's section, and workers never use the API.
+        // An unknown option may be meant for another subcommand: commands such as `status` share
+        // the worker's section, which may hold `api-url` although workers do not have that option.
         const bool is_for_others = table.shares_section() || entry.name == "api-url";
         if (known == nullptr ? is_for_others : table.typed_only.contains(known->long_name()))
             continue;

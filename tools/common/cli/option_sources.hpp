@@ -9,20 +9,20 @@
 /// The sources of options besides the arguments.
 namespace taskwire::tools {
 
-/// A value, and the variable or line that it comes from, for error messages.
+/// An option's value. `place` names the variable or line that set the value, for error messages.
 struct sourced_value {
     std::string value;
     std::string place;
-    bool is_for_all_tools = true; // false in a section of the file
+    bool is_for_all_tools = true; // false if set in a section of the configuration file
 };
 
 /// The keys are the options' long names, without dashes.
 using option_values = std::map<std::string, std::vector<sourced_value>, std::less<>>;
 
-/// The variables TASKWIRE_<OPTION>.
+/// Reads options from the environment variables TASKWIRE_<OPTION>.
 option_values read_environment(const command_table& table);
 
-/// The file of --config. *Errors*: throws usage_error.
+/// Reads options from the file that --config names. *Errors*: throws usage_error.
 option_values read_config(const command_table& table, const std::string& path,
                           std::vector<std::string>& warnings);
 

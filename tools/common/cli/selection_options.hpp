@@ -8,38 +8,40 @@
 #include <string>
 #include <vector>
 
-/// How a command gets its task_selection, and reports what that has not found.
+/// The options that build a task_selection, and the messages for a selection that finds nothing.
 namespace taskwire::tools {
 
-/// The values as they were typed.
+/// The values of the selection options, as the user typed them.
 struct selection_options {
-    std::vector<std::string> ids = {}; // a command adds its ID operands
+    std::vector<std::string> ids = {}; // from --id, and from a command's ID operands
     std::string id_file = {};
     std::vector<std::string> headers = {};
     std::vector<std::string> reply_queues = {};
     std::string body_pattern = {};
 };
 
-/// Inserts the selection options as the table's first group. Only the command line sets them,
-/// because `header` and `reply-to` are also settings of producers.
+/// Inserts the selection options as the table's first group. They are read only from the command
+/// line: in the environment or a configuration file, `header` and `reply-to` are meant for
+/// producers.
 void add_selection_options(command_table& table, selection_options& out);
 
-/// Reads the file of ids, if there is one. *Errors*: throws usage_error.
+/// Builds the selection, which includes reading the --id-file. *Errors*: throws usage_error.
 task_selection make_selection(const selection_options& options);
 
-/// `tasks` says what was searched: "ready task in 'mails'".
+/// `tasks` describes the searched tasks for the message, such as "ready task in 'mails'".
 void report_missing_ids(reporter& log, std::string_view tasks, const std::vector<std::string>& ids,
                         bool has_filters);
 void report_no_match(reporter& log, std::string_view tasks, const task_selection& selection);
 
-/// Applies a selection, and remembers what it has found. *Lifetimes*: the selection is borrowed.
+/// Checks tasks against a selection, and remembers the matches.
+/// *Lifetimes*: the selection is borrowed.
 class task_search {
   public:
     explicit task_search(const task_selection& selection) : selection_(selection) {}
 
-    /// True if the task is selected.
+    /// Returns true, and records the task as found, if the task matches the selection.
     bool check(const delivery& task);
-    /// Records a selected task that somebody else has found.
+    /// Records a matching task that was found without check(), for example by a worker.
     void note_found(std::string_view id);
     std::uint64_t found_count() const { return found_count_; }
     std::vector<std::string> missing_ids() const;

@@ -14,13 +14,14 @@ namespace taskwire::tools {
 
 namespace {
 
-// The alternate screen, without a cursor. Source: xterm's control sequences, DECSET 1049 and 25.
+// These switch to and from the alternate screen, and hide and show the cursor.
+// Source: xterm's control sequences, DECSET 1049 and 25.
 constexpr std::string_view enter_sequence = "\x1b[?1049h\x1b[?25l";
 constexpr std::string_view leave_sequence = "\x1b[?25h\x1b[?1049l";
 
 } // namespace
 
-/// The keys come from a descriptor of our own, because Asio makes it non-blocking.
+/// Keys are read from /dev/tty, opened anew, because Asio would make the shared stdin non-blocking.
 full_screen::full_screen(const asio::any_io_executor& executor, painter paint,
                          std::function<void(char)> on_key)
     : paint_(std::move(paint)),
@@ -83,7 +84,7 @@ void full_screen::await_signal() {
         if (cancelled || is_closed_)
             return;
         if (number == SIGQUIT) {
-            close(); // which restores the signal's default action
+            close(); // this also restores the signal's default action
             std::raise(SIGQUIT);
         } else if (number == SIGTSTP) {
             leave();

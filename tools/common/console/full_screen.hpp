@@ -14,12 +14,12 @@
 
 namespace taskwire::tools {
 
-/// The terminal on stdout as a screen that is redrawn. It restores the terminal when it is closed,
+/// A full-screen display on the terminal at stdout. The terminal's state is restored on close(),
 /// when SIGQUIT ends the program, and while the program is suspended by Ctrl-Z.
-/// *Lifetimes*: it must outlive the run of its event loop. *Thread safety*: none.
+/// *Lifetimes*: the object must outlive the run of its event loop. *Thread safety*: none.
 class full_screen {
   public:
-    /// Returns the lines for a width and a height.
+    /// Returns the lines to display, given the terminal's width and height.
     using painter = std::function<std::vector<std::string>(std::size_t, std::size_t)>;
 
     /// `on_key` gets what is typed, if stdin is a terminal.
@@ -30,7 +30,8 @@ class full_screen {
     ~full_screen() { leave(); }
 
     void redraw() const;
-    /// Lets the event loop end.
+    /// Restores the terminal and stops waiting for keys and signals, so that the event loop can
+    /// end.
     void close();
 
   private:
@@ -43,7 +44,7 @@ class full_screen {
     std::function<void(char)> on_key_;
     asio::signal_set signals_;
     asio::posix::stream_descriptor keys_;
-    std::optional<termios> saved_mode_; // of stdin
+    std::optional<termios> saved_mode_; // the terminal settings of stdin before enter()
     bool is_entered_ = false;
     bool is_closed_ = false;
 };

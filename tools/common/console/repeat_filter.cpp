@@ -7,7 +7,8 @@ namespace taskwire::tools {
 namespace {
 
 constexpr std::uint64_t printed_count_max = 5;
-constexpr std::size_t kind_count_max = 1000; // complaints can quote the input
+/// Limits memory use: complaints can quote the input, so the number of kinds has no natural bound.
+constexpr std::size_t kind_count_max = 1000;
 
 } // namespace
 

@@ -9,16 +9,16 @@
 
 namespace taskwire::tools {
 
-/// Lets the same complaint about many rows through a few times, and counts the rest. Complaints are
-/// the same if they differ only in their numbers, and in the place before a colon. With -v, all
-/// pass. *Lifetimes*: the reporter is borrowed.
+/// Limits repeated complaints about input rows: the first few of a kind are printed, and the rest
+/// are counted. Complaints are of one kind if they differ only in their numbers and in a prefix
+/// such as `line 7: `. With -v, all are printed. *Lifetimes*: the reporter is borrowed.
 class repeat_filter {
   public:
     explicit repeat_filter(reporter& log) : log_(log) {}
 
     /// True if the caller should print `complaint`.
     bool admit(std::string_view complaint);
-    /// Prints how many of each kind were left out.
+    /// Prints how many complaints of each kind were suppressed.
     void report_counts() const;
 
   private:

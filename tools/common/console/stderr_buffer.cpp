@@ -16,14 +16,15 @@ constexpr std::size_t low_water = stderr_buffer::high_water / 2;
 
 /// The default of /proc/sys/fs/pipe-max-size.
 constexpr int pipe_size_max = 1 << 20;
-/// The bytes that surely fit into a pipe of that size. Whole lines may leave its pages half empty.
+/// The number of bytes that surely fit into a pipe of pipe_size_max. It is below half of that size,
+/// because writing whole lines may leave the pipe's pages half empty.
 constexpr std::size_t pipe_rest_max = std::size_t{448} * 1024;
 
 std::uint64_t count_lines(std::string_view text) {
     return static_cast<std::uint64_t>(std::count(text.begin(), text.end(), '\n'));
 }
 
-/// Up to and including the first newline; all of the text if there is none.
+/// Returns the text up to and including the first newline, or all of it if it has no newline.
 std::string_view first_line_of(std::string_view text) {
     return text.substr(0, std::min(text.find('\n'), text.size()) + 1);
 }
@@ -33,7 +34,8 @@ std::string_view first_line_of(std::string_view text) {
 stderr_buffer::stderr_buffer(int descriptor) : descriptor_(descriptor), out_(descriptor) {
     out_.write_whole_lines();
     out_.on_taken([this] { on_taken(); });
-    out_.on_failure([this](std::error_code) { on_taken(); }); // nothing is pending any more
+    // A write error discards the pending text, which makes room just as reading does.
+    out_.on_failure([this](std::error_code) { on_taken(); });
 }
 
 stderr_buffer::~stderr_buffer() {
@@ -82,7 +84,7 @@ void stderr_buffer::forward(std::string_view bytes) {
     }
 }
 
-/// Returns false if it has dropped the bytes.
+/// Returns false if the bytes were dropped.
 bool stderr_buffer::write_or_drop(std::string_view bytes) {
     if (!fits(bytes)) {
         dropped_count_ += count_lines(bytes);
@@ -120,15 +122,17 @@ void stderr_buffer::write_notice() {
     out_.write_at_once(format_ != nullptr ? format_("warning", text, {}) : text + "\n");
 }
 
-/// The reader may come back after our exit. A larger pipe has room for the end of the current line,
-/// for some more lines, and for a notice about the others.
+/// Enlarges the pipe and writes the unread text into it, because the reader may resume after this
+/// process has exited. The pipe then has room for the end of the current line, for some more lines,
+/// and for a notice that counts the lines that did not fit.
 void stderr_buffer::leave_rest_in_pipe() {
     if (::fcntl(descriptor_, F_SETPIPE_SZ, pipe_size_max) < 0)
         return;
     const std::string_view rest = out_.unwritten();
     if (rest.size() > pipe_rest_max) {
         const std::size_t last_newline = rest.rfind('\n', pipe_rest_max);
-        const bool is_cut = last_newline == std::string_view::npos; // one line is longer than that
+        // True if the first line alone is longer than pipe_rest_max.
+        const bool is_cut = last_newline == std::string_view::npos;
         const std::size_t kept = is_cut ? pipe_rest_max : last_newline + 1;
         dropped_count_ = count_lines(rest.substr(kept)) + (rest.ends_with('\n') ? 0 : 1);
         for (const notice& each : notices_)
@@ -157,7 +161,7 @@ void stderr_buffer::set_wait_max(std::chrono::milliseconds limit) {
         start_timer();
 }
 
-/// This may run inside print(), so it leaves calling the waiters to the timer.
+/// This may run inside print(), so the waiters are called later, from the timer.
 void stderr_buffer::on_taken() {
     if (pending() > low_water)
         return;

@@ -17,9 +17,9 @@
 
 namespace taskwire::tools {
 
-/// Text on its way to stderr. Writing never blocks: unread text is buffered up to backlog_max.
-/// Further lines are dropped whole, and a notice with their number takes their place. A writer that
-/// can wait avoids this with has_room() and when_room().
+/// Buffers text for stderr. Writing never blocks: unread text is buffered up to backlog_max.
+/// Further lines are dropped whole, and replaced by a notice that counts them. A writer that can
+/// wait avoids losing lines by using has_room() and when_room().
 /// *Lifetimes*: the descriptor is borrowed; the destructor gives a slow reader one second.
 /// *Thread safety*: none.
 /// *Errors*: write errors are ignored; there is no place to report them.
@@ -41,7 +41,7 @@ class stderr_buffer {
     /// Lets the event loop end even if text is still unread. Cancels when_room().
     void detach();
 
-    /// Formats the notice about dropped lines.
+    /// Sets the function that formats the notice about dropped lines.
     void format_with(formatter format) { format_ = format; }
 
     /// Writes a message of our own, which starts on a new line.
@@ -56,14 +56,15 @@ class stderr_buffer {
     /// The number of unread bytes.
     std::uint64_t pending() const { return out_.pending(); }
 
-    /// False while writers should wait for the reader. A reader that keeps them waiting for longer
-    /// than wait_max() counts as stalled: then nobody waits until it has caught up.
+    /// False while writers should wait for the reader. A reader that keeps writers waiting for
+    /// longer than wait_max() counts as stalled, and writers stop waiting until that reader has
+    /// caught up.
     bool has_room() const { return pending() < high_water || is_stalled_ || !timer_; }
     /// Calls back from the event loop when has_room() may have become true.
     void when_room(std::function<void()> handler);
 
     std::chrono::milliseconds wait_max() const { return wait_max_; }
-    /// Also applies to the current wait.
+    /// The new limit also applies to a wait that is in progress.
     void set_wait_max(std::chrono::milliseconds limit);
 
   private:
@@ -72,7 +73,7 @@ class stderr_buffer {
     /// The state of the last line that was passed to forward().
     enum class line_state { complete, started, dropped };
     struct notice {
-        std::uint64_t position; // in out_
+        std::uint64_t position; // the notice's byte offset in the stream of out_
         std::uint64_t line_count;
     };
 
@@ -89,10 +90,10 @@ class stderr_buffer {
     output out_;
     formatter format_ = nullptr;
     line_state line_ = line_state::complete;
-    std::uint64_t dropped_count_ = 0; // lines since the last notice
-    std::deque<notice> notices_;      // at least those that are unread
+    std::uint64_t dropped_count_ = 0; // lines dropped since the last notice
+    std::deque<notice> notices_;      // includes every notice that is still unread
 
-    std::optional<asio::steady_timer> timer_; // while attached
+    std::optional<asio::steady_timer> timer_; // set between attach() and detach()
     std::vector<std::function<void()>> waiters_;
     clock::time_point waiting_since_;
     std::chrono::milliseconds wait_max_{30'000};

@@ -8,14 +8,16 @@ namespace taskwire::tools {
 
 namespace {
 
-/// fmt knows which characters take two columns of a terminal: it does not pad them to that width.
+/// Returns the terminal columns that a character takes. A character is two columns wide if fmt adds
+/// no padding to fill a width of 2.
 std::size_t columns_of(std::string_view character) {
     const bool is_wide =
         character.size() > 1 && fmt::formatted_size("{:2}", character) == character.size();
     return is_wide ? 2 : 1;
 }
 
-/// fmt pads by columns, so the padding that it adds tells the width.
+/// Returns the terminal columns that `text` takes. fmt pads by columns, so the width can be
+/// computed from the amount of padding.
 std::size_t width_of(const std::string& text) {
     return 2 * text.size() - fmt::formatted_size("{:{}}", text, text.size());
 }

@@ -19,7 +19,8 @@ bool is_utf16(std::string_view text, std::size_t low) {
         return is_latin1(unit) &&
                (text[(2 * unit) + low] == '\n' || text[(2 * unit) + low] == '\r');
     };
-    // Either byte can also be half of another character, as in U+4E0A and U+4E00.
+    // A byte 0x0A or 0x00 can also be half of another character, as in U+4E0A and U+4E00, so the
+    // whole code unit is checked.
     const auto is_in_line_end = [&](char byte) {
         const std::size_t offset = text.find(byte);
         return offset != std::string_view::npos && is_line_end(offset / 2);

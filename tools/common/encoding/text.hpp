@@ -4,7 +4,7 @@
 
 namespace taskwire::tools {
 
-/// What some editors put before text in UTF-8: the byte order mark.
+/// The byte order mark (BOM) that some editors put at the start of UTF-8 text.
 inline constexpr std::string_view utf8_mark = "\xef\xbb\xbf";
 
 /// If the start of a text shows that it is UTF-16, the encoding's name for iconv: "UTF-16" with a
@@ -14,7 +14,7 @@ std::string_view detect_utf16(std::string_view text);
 /// Removes the blanks and line ends around a text, including no-break spaces (U+00A0).
 std::string_view trimmed(std::string_view text);
 
-/// The first `size_max` bytes, without splitting a character.
+/// Returns at most the first `size_max` bytes, without splitting a character.
 std::string_view shortened(std::string_view utf8, std::size_t size_max);
 
 } // namespace taskwire::tools

@@ -10,7 +10,8 @@ namespace {
 constexpr char32_t byte_order_mark = 0xfeff;
 constexpr char invalid_utf8 = '\xff';
 
-/// The bytes 0x80 to 0x9f; all others are as in Latin-1. Source: WHATWG Encoding Standard.
+/// The characters for the bytes 0x80 to 0x9f. All other bytes mean the same as in Latin-1.
+/// Source: WHATWG Encoding Standard.
 constexpr std::u16string_view windows_1252_extras =
     u"€\x81‚ƒ„…†‡ˆ‰Š‹Œ\x8dŽ\x8f\x90‘’“”•–—˜™š›œ\x9džŸ";
 
@@ -66,7 +67,8 @@ void text_decoder::decode_utf16(bool is_last) {
 void text_decoder::append(char32_t code) {
     if (!std::exchange(has_started_, true) && code != byte_order_mark)
         text_ += "\ufeff";
-    unsigned left = code < 0x80 ? 0 : code < 0x800 ? 1 : code < 0x10000 ? 2 : 3; // further bytes
+    // The number of UTF-8 continuation bytes.
+    unsigned left = code < 0x80 ? 0 : code < 0x800 ? 1 : code < 0x10000 ? 2 : 3;
     const unsigned lead = left == 0 ? 0 : 0xff80U >> left;
     text_ += static_cast<char>(lead | (code >> (6 * left)));
     while (left-- > 0)

@@ -4,7 +4,7 @@
 
 namespace taskwire::tools::health {
 
-/// `name="value"`, for a value without control characters.
+/// Returns the Prometheus label `name="value"`. The value must not contain control characters.
 inline std::string format_label(const std::string& name, const std::string& value) {
     std::string label = name + "=\"";
     for (const char each : value) {

@@ -8,8 +8,8 @@ namespace taskwire::tools {
 
 enum class header_match { none, same_order, other_order };
 
-/// Recognises a header further down in a file, as `cat *.csv` leaves it. Spaces around a name, and
-/// empty cells at the end of a row, make no difference.
+/// Recognises a header that is repeated further down in a file, as in the output of `cat *.csv`.
+/// Spaces around a name, and empty cells at the end of a row, are ignored.
 class csv_header {
   public:
     csv_header() = default;
@@ -17,12 +17,12 @@ class csv_header {
 
     header_match compare(std::span<const std::string> cells) const;
 
-    /// True for names such as `0,1`, which a row can have by chance.
+    /// True if all names are numbers, as in `0,1`. A data row can equal such a header by chance.
     bool has_only_numbers() const;
 
   private:
     std::vector<std::string> names_;
-    std::vector<std::string> sorted_names_; // without empty ones
+    std::vector<std::string> sorted_names_; // without empty names
 };
 
 } // namespace taskwire::tools

@@ -27,8 +27,9 @@ std::string quoted_name(std::string_view name) {
     return fmt::format("'{}'", name == "\t" ? "\\t" : name.substr(0, shown_name_size));
 }
 
-/// `"name" "town"`, or a single `"name"` above `"1" `, as R's write.table starts a file. No other
-/// separator allows that.
+/// True if the text starts like the output of R's write.table, which separates cells with spaces:
+/// with `"name" "town"`, or with a single `"name"` above `"1" `. Neither start is valid CSV with
+/// another separator.
 bool starts_like_r_table(std::string_view text) {
     const std::size_t end = text.find_first_of("\"\r\n", 1);
     if (!text.starts_with('"') || end == std::string_view::npos)
@@ -38,7 +39,8 @@ bool starts_like_r_table(std::string_view text) {
            text.starts_with("\"\r\n\"1\" ");
 }
 
-/// True for a few rows of one cell. They may be a title, possibly followed by the header.
+/// True if there are only a few rows, each of one cell. Such rows may be a title, possibly followed
+/// by the header.
 bool may_be_title(std::span<const sample_row> rows) {
     const bool may_end_in_header =
         rows.back().source.find_first_of(usual_separators) != std::string_view::npos;
@@ -147,8 +149,9 @@ class layout_finder {
     csv_sample choose_sample(std::vector<csv_sample> samples) {
         if (layout_.separator)
             return samples.front();
-        // If the first row is no title, a separator that it lacks is only a character in the
-        // values.
+        // If some separator splits the first row like the rows below, that row is not a title.
+        // Candidates that do not occur in the first row are then ordinary characters, and are
+        // dropped.
         if (std::ranges::any_of(samples, fits_first_row))
             std::erase_if(samples, [](const csv_sample& each) {
                 return each.rows.empty() || each.rows.front().cells.size() == 1;
@@ -176,7 +179,7 @@ class layout_finder {
         return *best;
     }
 
-    /// Empty input has no tasks, and is no error.
+    /// Handles a sample without rows. Input that is simply empty is not an error.
     void check_missing_header() {
         if (!is_whole_)
             fail("there is no complete row in the first MiB",
@@ -186,7 +189,8 @@ class layout_finder {
                  "check --header-line");
     }
 
-    /// Databases and awk write tab-separated text without quoting, and spreadsheets with it.
+    /// Refuses tab-separated text if it is unclear whether quotes enclose cells or are ordinary
+    /// characters. Spreadsheets quote cells in such text, but databases and awk do not.
     void check_quoting(std::span<const sample_row> table) {
         if (layout_.separator != '\t' || options_.quoting != csv_quoting::detected)
             return;
@@ -244,7 +248,8 @@ class layout_finder {
                              table[1].line, header.line));
     }
 
-    /// The remedy has the number of a line only where the rows leave no doubt about it.
+    /// Reports that `row` has too few names to be the header. The remedy suggests a line number
+    /// only if the real `header` is known; otherwise `header` is null.
     void fail_as_too_narrow(const sample_row& row, const sample_row* header) {
         std::string remedy(header_remedy);
         if (header != nullptr && !looks_like_header(row.cells))
@@ -300,8 +305,9 @@ class layout_finder {
         }
     }
 
-    /// R writes no name for its column of row names. Only a space as separator shows that R wrote
-    /// the file; in other files, the missing name could be that of any column.
+    /// Adds an unnamed first column for R's row names, for which R writes no header cell. Only a
+    /// space as separator shows that R wrote the file; in other files, any column could be the one
+    /// that lacks a name.
     void add_column_of_row_names(std::span<const sample_row> table) {
         if (layout_.separator == ' ' && !options_.allows_ragged_rows && has_row_names(table))
             layout_.columns.emplace_back();
@@ -318,7 +324,8 @@ class layout_finder {
             return row.width() > header.width() && row.width() <= header.cells.size();
         };
         const std::string_view first = trimmed(header.cells.front());
-        if (first.starts_with('#') && first != "#") // a usual name for a column of row numbers
+        // A lone `#` is a usual name for a column of row numbers.
+        if (first.starts_with('#') && first != "#")
             warn("starts with '#'; if it is a comment, give --header-line N");
         else if (has_number(header) || starts_with_address(table))
             warn("looks like data; if it is a task, give --no-header, and if it is a title, "
@@ -352,8 +359,8 @@ class layout_finder {
         }
     }
 
-    /// If most rows are longer than the header, any of the names may be the missing one. A few such
-    /// rows are refused later, one by one.
+    /// Refuses the header if most rows have more cells, because it is then unclear which column
+    /// lacks a name. If only a few rows are too long, they are refused later, one by one.
     void check_surplus_cells(std::span<const sample_row> rows, std::uint64_t header_line) {
         const auto is_longer = [this](const sample_row& row) {
             return row.width() > layout_.columns.size();

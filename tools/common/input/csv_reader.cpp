@@ -13,7 +13,7 @@ namespace taskwire::tools {
 
 namespace {
 
-/// The separator that Excel's line `sep=;` declares.
+/// Returns the separator that a line such as Excel's `sep=;` declares, or nothing for other lines.
 std::optional<char> parse_separator_line(std::string_view line) {
     line.remove_prefix(line.starts_with(utf8_mark) ? utf8_mark.size() : 0);
     line.remove_prefix(line.starts_with('"') ? 1 : 0);
@@ -23,7 +23,7 @@ std::optional<char> parse_separator_line(std::string_view line) {
     return std::nullopt;
 }
 
-/// Without a byte order mark and a line end.
+/// Returns the line without its byte order mark and its line end.
 std::string_view bare_line(std::string_view line) {
     line.remove_prefix(line.starts_with(utf8_mark) ? utf8_mark.size() : 0);
     return line.substr(0, line.find_last_not_of("\r\n") + 1);
@@ -179,8 +179,9 @@ void csv_reader::add_piece(std::size_t size, std::uint64_t line, bool ends, reco
                            .ends = ends});
 }
 
-/// A row of words after an empty row may start a table, unless another empty row follows it,
-/// or the two rows above and the one below are words, too.
+/// Warns about a row that looks like the header of a further table: a row of words after an empty
+/// row. There is no warning if another empty row follows, or if the two rows above and the row
+/// below also consist of words.
 void csv_reader::watch_for_header(const csv_row& row, record_batch& out) {
     const std::uint64_t previous = std::exchange(possible_header_line_, 0);
     const bool is_empty = row.is_empty();
@@ -200,7 +201,8 @@ void csv_reader::watch_for_header(const csv_row& row, record_batch& out) {
         possible_header_line_ = row.line;
 }
 
-/// Notes that are longer than the sample look like a single column, until their table starts.
+/// Warns if a row has a separator although the file is read as a single column. Notes above a table
+/// look like a single column if they fill the whole sample.
 void csv_reader::watch_single_column(const csv_row& row, std::string_view source,
                                      record_batch& out) {
     has_reported_header_ = options_.columns.size() != 1 && !row.is_empty() &&
@@ -215,7 +217,7 @@ void csv_reader::watch_single_column(const csv_row& row, std::string_view source
 }
 
 /// True if it is too early for another attempt to find the layout. Each attempt reads the buffer
-/// from its start, so the next one waits for the lines that the last one lacked.
+/// from its start, so a new attempt waits until the lines reported as missing have arrived.
 bool csv_reader::lacks_lines(std::string_view chunk, more_input more) {
     const auto is_line_end = [](char each) { return each == '\n' || each == '\r'; };
     const auto added = static_cast<std::size_t>(std::ranges::count_if(chunk, is_line_end));
@@ -224,8 +226,9 @@ bool csv_reader::lacks_lines(std::string_view chunk, more_input more) {
            buffer_.size() <= csv_sample_size_max;
 }
 
-/// What was taken for a single column at a pause may be a title. Rows with a separator are
-/// therefore held until the longer sample gives a single column, too.
+/// Returns false if rows must be held back. Lines that looked like a single column when the input
+/// paused may really be the title of a table. So rows that contain a separator are held until a
+/// longer sample confirms the single column.
 bool csv_reader::confirm_single_column(std::string_view chunk, more_input more, record_batch& out) {
     if (number_ >= sample_row_count || dropped_ > csv_sample_size_max || is_in_large_row_) {
         short_sample_.clear();
@@ -276,7 +279,7 @@ void csv_reader::try_to_start(std::string_view chunk, more_input more, record_ba
         missing_ = std::get<missing_lines>(found);
 }
 
-/// Skips `sep=;` and the lines before --header-line. Returns false if it needs more text.
+/// Skips `sep=;` and the lines before --header-line. Returns false if more text is needed.
 bool csv_reader::skip_known_lines(bool is_last) {
     const std::uint64_t header_line = options_.header_line.value_or(1);
     while (sample_line_ == 1 || sample_line_ < header_line) {
@@ -335,7 +338,8 @@ void csv_reader::remember_titles(std::string_view preamble) {
 }
 
 header_match csv_reader::match_header(const csv_row& row, std::string_view source) const {
-    // The byte order mark of a joined file hides the quote of its first cell.
+    // In concatenated files a row can start with a byte order mark, which hides the opening quote
+    // of the first cell. Such a row is scanned again without the mark.
     csv_scanner scanner(dialect(), row.line);
     const csv_row* const decoded =
         source.starts_with(utf8_mark) ? scanner.scan(source.substr(utf8_mark.size()), true) : &row;
@@ -350,7 +354,7 @@ header_match csv_reader::match_header(const csv_row& row, std::string_view sourc
     return keys == header_match::same_order ? keys : header_match::none;
 }
 
-/// Returns what is wrong with the row, or "".
+/// Writes the row to `out` as a JSON object. Returns what is wrong with the row, or "".
 std::string csv_reader::write_object(const csv_row& row, std::string& out) const {
     if (!row.fault.empty())
         return std::string(row.fault);

@@ -23,7 +23,8 @@ class csv_reader {
     csv_reader(csv_options options, bool keeps_empty_rows, std::size_t size_max)
         : options_(std::move(options)), keeps_empty_rows_(keeps_empty_rows), size_max_(size_max) {}
 
-    /// Adds the rows that `chunk` completes to `out`. Once `out` has a fault, they stay unparsed.
+    /// Adds the rows that `chunk` completes to `out`. Once `out` has a fault, further text is only
+    /// reported in `out.unparsed`.
     void read(std::string_view chunk, more_input more, record_batch& out);
 
   private:
@@ -50,7 +51,7 @@ class csv_reader {
     bool keeps_empty_rows_;
     std::size_t size_max_;
     missing_lines missing_;
-    std::size_t sample_start_ = 0;  // in buffer_
+    std::size_t sample_start_ = 0;  // the sample's offset in buffer_
     std::uint64_t sample_line_ = 1; // the line at sample_start_
     csv_layout layout_;
     /// The sample that suggested a single column when the input paused. Later input is appended.
@@ -58,13 +59,14 @@ class csv_reader {
     std::vector<std::string> titles_; // the first lines above the header, including `sep=;`
     csv_header header_;
     csv_header given_names_;             // the names of --columns
-    std::optional<csv_scanner> scanner_; // once the layout is known
+    std::optional<csv_scanner> scanner_; // set once the layout is known
     std::vector<std::string> keys_;      // the columns' keys, as JSON strings
-    std::size_t named_width_ = 0;        // the cells that a row must have
+    std::size_t named_width_ = 0;        // the number of cells that a row must have
     bool is_in_large_row_ = false;
     bool follows_empty_row_ = false;
-    std::uint64_t possible_header_line_ = 0; // the previous row if it may be a header, or 0
-    std::uint64_t word_row_count_ = 0;       // consecutive rows that could be headers
+    /// The line of the previous row if that row may be a header, or 0.
+    std::uint64_t possible_header_line_ = 0;
+    std::uint64_t word_row_count_ = 0; // consecutive rows that could be headers
     bool has_reported_header_ = false;
     bool has_reported_quotes_ = false;
     std::string buffer_;
@@ -72,7 +74,7 @@ class csv_reader {
     std::uint64_t dropped_ = 0;       // bytes of the stream before buffer_
     std::uint64_t unparsed_line_ = 1; // the line at taken_
     std::uint64_t number_ = 0;
-    std::deque<std::string> bodies_; // of the last batch
+    std::deque<std::string> bodies_; // owns the bodies of the last batch
 };
 
 } // namespace taskwire::tools

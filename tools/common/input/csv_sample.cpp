@@ -48,7 +48,7 @@ bool is_data(std::string_view cell) {
     return cell.find_first_of("0123456789@/") != std::string_view::npos;
 }
 
-/// A URL or a mail address.
+/// True for a URL or a mail address.
 bool is_address(std::string_view cell) {
     const std::size_t offset = cell.find('@', 1);
     return (offset != std::string_view::npos && offset + 1 < cell.size() &&
@@ -56,7 +56,8 @@ bool is_address(std::string_view cell) {
            cell.starts_with("www.") || cell.find("://") != std::string_view::npos;
 }
 
-/// `km/h` and `user.id` are names, unless the value `below` has the same folder or extension.
+/// True if `cell` looks like a file path. Cells such as `km/h` and `user.id` count as column names,
+/// unless the cell `below` has the same folder or extension.
 bool is_path(std::string_view cell, std::string_view below) {
     const std::size_t dot = cell.rfind('.');
     const bool has_extension = dot != std::string_view::npos && dot + 1 < cell.size() &&
@@ -69,7 +70,8 @@ bool is_path(std::string_view cell, std::string_view below) {
            below.starts_with(cell.substr(0, slash + 1));
 }
 
-/// True if `heading` has a word in this column, and all values of `rows` there are data.
+/// True if `heading` has a word in `column`, and every value of `rows` in that column looks like
+/// data: it contains a digit, `@` or `/`.
 bool names_data(const sample_row& heading, std::span<const sample_row> rows, std::size_t column) {
     if (!is_filled(heading.cells[column]) || is_missing_value(heading.cells[column]) ||
         is_data(heading.cells[column]))
@@ -122,7 +124,8 @@ struct mode {
     std::size_t count = 0;
 };
 
-/// The most frequent measure above one; of two that are equally frequent, the larger.
+/// Returns the most frequent value of `measure` among the rows, ignoring values below 2. In a tie,
+/// the larger value wins.
 template <class Measure>
 mode find_mode(const csv_sample& sample, Measure measure) {
     std::map<std::size_t, std::size_t> counts;
@@ -168,7 +171,8 @@ std::size_t count_agreeing_rows(const csv_sample& sample, bool starts_with_heade
     if (starts_with_header)
         return find_mode(sample, [&](const auto& row) { return size_of(row) == first ? first : 0; })
             .count;
-    // Titles come before a table. Undivided rows after its start suggest a single column instead.
+    // Rows of one cell count as titles only above the table. Many such rows further down suggest
+    // that the file has a single column.
     const std::size_t count = find_mode(sample, size_of).count;
     const auto table =
         std::ranges::find_if(sample.rows, [&](const auto& row) { return size_of(row) > 1; });
@@ -213,7 +217,7 @@ std::size_t find_header(const csv_sample& sample) {
     const bool are_single_values = std::ranges::all_of(std::span(rows).first(index), has_one_value);
     if (header.follows_empty_row || (are_single_values && header.width() > 2))
         return index;
-    // A title could also be a header that lacks one name.
+    // A supposed title could also be a header that lacks one name, so more evidence is needed.
     const bool has_evidence = !looks_like_header(rows[index + 1].cells) ||
                               (are_single_values && has_several_words(rows.front()));
     return has_evidence && looks_like_header(header.cells) ? index : 0;
@@ -284,7 +288,7 @@ const sample_row* find_wider_header(std::span<const sample_row> rows) {
 }
 
 const sample_row* find_second_header(std::span<const sample_row> rows) {
-    // The index of pandas and R has no name, so the first column does not count.
+    // The first column is not counted, because pandas and R leave their index column unnamed.
     const auto count_names = [](const sample_row& row) {
         return std::ranges::count_if(std::span(row.cells).subspan(1), is_filled);
     };

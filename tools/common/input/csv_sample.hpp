@@ -20,7 +20,7 @@ struct sample_row {
     std::size_t end = 0; // the offset of the row's end in the sampled text
     std::uint64_t next_line = 0;
     bool follows_empty_row = false;
-    std::string_view source = {}; // in the sampled text
+    std::string_view source = {}; // the row's bytes, as a view into the sampled text
 
     /// The number of cells up to the last one that is not blank.
     std::size_t width() const;
@@ -37,8 +37,9 @@ struct csv_sample {
 csv_sample take_sample(std::string_view text, bool is_last, csv_dialect dialect, std::uint64_t line,
                        std::size_t row_count_max);
 
-/// The number of rows that agree on a number of cells above one; 0 if the separator does not fit.
-/// With `starts_with_header` they must agree with the first row.
+/// Scores the sample's separator: returns how many rows have the most common number of cells,
+/// ignoring rows of one cell. Returns 0 if the separator does not fit. With `starts_with_header`,
+/// only rows with as many cells as the first row count.
 std::size_t count_agreeing_rows(const csv_sample& sample, bool starts_with_header);
 
 /// True if the separator splits every row, and if the second row and most others have as many cells
@@ -48,11 +49,11 @@ bool fits_first_row(const csv_sample& sample);
 /// The index of the first row that is as wide as most rows.
 std::size_t find_first_full_row(const csv_sample& sample);
 
-/// The index of the header. It is 0 unless the rows above it clearly are titles.
+/// The index of the header row: 0, unless the first rows clearly are titles.
 std::size_t find_header(const csv_sample& sample);
 
-/// True if the title above the row at `index` could also head a single column whose values are
-/// lists.
+/// True if the supposed title above the row at `index` could instead be the header of a single
+/// column whose values are lists, such as `tags` above `red;green`.
 bool may_be_column_of_lists(const csv_sample& sample, std::size_t index);
 
 /// True if a cell is a number, a date or a time. A series of years does not count.
@@ -69,24 +70,27 @@ bool is_comment_row(const sample_row& row);
 /// True if all cells could be names of columns: words, not numbers, paths or sentences.
 bool looks_like_header(std::span<const std::string> cells);
 
-/// True for `NA`, `null` and the like, which stand for a value and are no names.
+/// True for `NA`, `null` and the like, which mark a missing value and are not column names.
 bool is_missing_value(std::string_view cell);
 
-/// Finds a header that is wider than all rows above it, and whose table includes all rows below it.
-/// Returns null if there is none.
+/// Finds a header that is wider than all rows above it, and has as many cells as every row below
+/// it. Returns null if there is no such header.
 const sample_row* find_wider_header(std::span<const sample_row> rows);
 
-/// The second row, or one after an empty row, if it looks like a header, too; or null.
+/// Returns a later row that also looks like a header, or null. Only the second row and rows that
+/// follow an empty row are considered.
 const sample_row* find_second_header(std::span<const sample_row> rows);
 
-/// True if the first row has a gap between its values, and an empty row sets it off from a full row
-/// of words.
+/// True if the first row looks like a title that is spread over several cells, such as
+/// `Report,,2024`. The row must have a blank cell between its values, and be followed by an empty
+/// row and then by a row of column names that is at least as wide.
 bool starts_with_spread_title(std::span<const sample_row> rows);
 
 /// True if a quote in the row is neither doubled nor around a cell, which no writer of CSV allows.
 bool has_bare_quote(const sample_row& row);
 
-/// True if the rows start with a quoted name for which the header has no cell, as R writes them.
+/// True if each row below the header starts with a quoted row name, for which the header has no
+/// cell. R writes tables this way.
 bool has_row_names(std::span<const sample_row> rows);
 
 } // namespace taskwire::tools

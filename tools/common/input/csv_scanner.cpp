@@ -7,13 +7,14 @@ namespace taskwire::tools {
 
 namespace {
 
-constexpr std::size_t cell_count_max = 65'536; // four times what a spreadsheet can have
+constexpr std::size_t cell_count_max = 65'536; // four times a spreadsheet's column limit
 
 constexpr std::string_view doubtful_padded_quote =
     "a quote after a space does not enclose its cell; if it is part of the value, give --quoting "
     "on";
 
-/// The value of a quoted cell between spaces; nothing if the quotes do not enclose all of it.
+/// Returns the value of a quoted cell that has spaces around its quotes, or nothing if the quotes
+/// do not enclose the whole value.
 std::optional<std::string> unquote_padded(std::string_view cell) {
     const std::size_t last = cell.find_last_not_of(' ');
     std::string value;
@@ -121,7 +122,8 @@ void csv_scanner::take_text(char next) {
     }
 }
 
-/// A padded cell is kept as it is written until its end shows whether it is quoted.
+/// A cell that starts with spaces is stored verbatim, and is unquoted here, because only its end
+/// shows whether it is quoted.
 void csv_scanner::end_cell() {
     std::string& cell = row_.cells.back();
     has_quoted_cells_ = has_quoted_cells_ || place_ == place::after_quote ||
@@ -137,8 +139,9 @@ void csv_scanner::end_cell() {
     }
 }
 
-/// A quote after a space is still open at the end of the line. It is an ordinary character, unless
-/// the file quotes other cells: then this one may continue in the next line.
+/// Handles a quote that follows leading spaces and is still open at the end of the line. The quote
+/// is taken as an ordinary character, unless the file quotes other cells. In that case the cell may
+/// continue in the next line, so the row gets a fault.
 void csv_scanner::end_padded_quote() {
     std::string& cell = row_.cells.back();
     const std::size_t end = std::min(cell.find(dialect_.separator.value_or('\n')), cell.size());

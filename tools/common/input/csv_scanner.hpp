@@ -24,8 +24,8 @@ struct csv_dialect {
 struct csv_row {
     std::vector<std::string> cells = {};
     std::size_t size = 0;               // bytes, including the line end
-    std::uint64_t line = 0;             // where it starts
-    std::string_view fault = {};        // "" if it is well-formed
+    std::uint64_t line = 0;             // the line where the row starts
+    std::string_view fault = {};        // "" if the row is well-formed
     bool has_needless_quotes = false;   // a cell is quoted that no spreadsheet would quote
     bool has_space_after_quote = false; // a space or tab after a closing quote was dropped
 
@@ -33,8 +33,8 @@ struct csv_row {
     bool is_empty() const;
 };
 
-/// Splits text into rows and cells, as RFC 4180 describes. Rows end in LF, CRLF or CR. It looks at
-/// each byte once, however the text is cut.
+/// Splits text into rows and cells, as RFC 4180 describes. Rows end in LF, CRLF or CR. Each byte is
+/// scanned once, however the text is divided into chunks.
 class csv_scanner {
   public:
     /// `line` is the number of the first line.
@@ -49,7 +49,7 @@ class csv_scanner {
     /// ends.
     std::size_t discard();
 
-    /// Where the row that is being scanned starts.
+    /// The line on which the current row starts.
     std::uint64_t row_line() const { return row_.line; }
     std::uint64_t next_line() const { return line_; }
 
@@ -76,11 +76,12 @@ class csv_scanner {
     std::uint64_t line_;
     place place_ = place::before_row;
     bool follows_backslash_ = false;
-    bool has_quoted_cells_ = false; // in any row so far
+    bool has_quoted_cells_ = false; // some row so far has had a quoted cell
     csv_row row_;
 };
 
-/// True if quotes make one row of several lines, each of which has `cell_count` cells by itself.
+/// True if the row in `source` spans several lines, each of which would be a complete row of
+/// `cell_count` cells by itself. That suggests that stray quotes have joined separate rows.
 bool joins_complete_rows(std::string_view source, char separator, std::size_t cell_count);
 
 /// The fault of a row whose open quote has swallowed the rest of the input.

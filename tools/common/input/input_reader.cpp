@@ -67,7 +67,8 @@ void input_reader::read_plain(std::string_view chunk, bool is_last) {
         batch_.records.push_back(*std::move(found));
 }
 
-/// Each warning comes only once. --jsonl needs none, because its parser reports suspicious bytes.
+/// Warns about plain lines that look like CSV or JSON, or contain suspicious bytes. Each warning is
+/// given only once. --jsonl needs no such warnings, because its parser reports suspicious bytes.
 void input_reader::warn_about_lines(bool is_last) {
     const auto suggest = [this](std::string_view second) {
         const std::string_view text = suggest_format(first_line_, second);

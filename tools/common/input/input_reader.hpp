@@ -22,16 +22,17 @@ struct input_options {
     input_format format = input_format::plain;
     record_options records = {};
     csv_options csv = {};
-    /// The encoding of CSV and JSON records. A byte order mark overrides it, and UTF-16 is detected
-    /// even without one.
+    /// The encoding of CSV and JSON records. A byte order mark overrides this setting, and UTF-16
+    /// is detected even without a mark.
     text_encoding encoding = text_encoding::utf8;
     bool suggests_format = true; // warn if plain lines look like CSV or JSON
     std::optional<json_path> records_at = {};
-    /// A row or record can be longer than its body, so a reader holds this much more than
-    /// `records.size_max`.
+    /// A CSV row or JSON record can be longer than the body made from it, so a reader buffers this
+    /// many bytes more than `records.size_max`.
     std::size_t size_margin = std::size_t{64} * 1024;
 
-    /// True if the bodies are made from the input, and not cut out of it.
+    /// True if bodies are converted from rows or JSON values, and are not plain slices of the
+    /// input.
     bool is_structured() const {
         return format == input_format::csv || format == input_format::json_records;
     }
@@ -42,8 +43,8 @@ class input_reader {
   public:
     explicit input_reader(const input_options& options);
 
-    /// The result is valid until the next call. After a fault, call it again only to extend
-    /// `unparsed`, if that is not empty.
+    /// The result is valid until the next call. After a fault, further calls only extend the
+    /// batch's `unparsed` text, and are allowed only if that text is not empty.
     const record_batch& read(std::string_view chunk, more_input more);
 
   private:

@@ -13,11 +13,12 @@ namespace taskwire::tools {
 
 namespace {
 
-constexpr std::size_t path_index_max = 999; // a wrapper needs that many elements
+/// Indexes are limited because wrapper_for() writes a filler element for each lower index.
+constexpr std::size_t path_index_max = 999;
 constexpr std::size_t path_name_size_max = 4096;
 constexpr std::size_t listed_names_size = 100;
 
-/// Removes the step at the start of `rest`.
+/// Removes the first step from `rest` and returns it. Returns nothing if the step is malformed.
 std::optional<json_step> take_step(std::string_view& rest) {
     rest.remove_prefix(rest.starts_with('.') ? 1 : 0);
     const bool is_index = rest.starts_with('[');
@@ -51,7 +52,7 @@ std::string spell_path(std::span<const json_step> path) {
 
 std::string parse_json_path(const std::string& text, json_path& out) {
     std::string_view rest = text;
-    rest.remove_suffix(rest.ends_with("[]") ? 2 : 0); // as users of jq write it
+    rest.remove_suffix(rest.ends_with("[]") ? 2 : 0); // allow jq's `.items[]`
     out.clear();
     if (rest == ".")
         return {};

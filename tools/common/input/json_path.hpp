@@ -23,21 +23,22 @@ using json_path = std::vector<json_step>;
 /// *Errors*: returns what is wrong, "" if nothing is.
 std::string parse_json_path(const std::string& text, json_path& out);
 
-/// The text that makes a record the only element of the array at a path.
+/// The text to put around a record to make it the only element of the array at a path. For
+/// `.items`, `before` is `{"items":[` and `after` is `]}`.
 struct json_wrapper {
     std::string before;
     std::string after;
 };
 json_wrapper wrapper_for(const json_path& path);
 
-/// Finds the array at a path, in each document of a stream. It follows only strings and brackets,
-/// and its memory does not grow with what it skips.
+/// Finds the array at a path, in each document of a stream. The finder tracks only strings and
+/// brackets, and its memory does not grow with the skipped text.
 class json_path_finder {
   public:
     explicit json_path_finder(json_path path) : path_(std::move(path)) {}
 
-    /// Takes the next byte. Returns true if it opens the array: the caller then reads the array,
-    /// including its closing bracket. Do not call it again after it has set `fault`.
+    /// Takes the next byte. Returns true if the byte opens the array: the caller then reads the
+    /// array, including its closing bracket. Do not call take() again once `fault` is set.
     bool take(char next, std::uint64_t line, std::optional<input_fault>& fault);
 
     bool is_in_document() const { return depth_ > 0; }
@@ -50,7 +51,7 @@ class json_path_finder {
 
     json_path path_;
     std::size_t depth_ = 0;
-    std::size_t matched_ = 0; // the open objects and arrays that are on the path
+    std::size_t matched_ = 0; // how many of the open objects and arrays are on the path
     std::size_t index_ = 0;   // the current element of the innermost matched array
     std::string other_names_; // the keys of the innermost matched object, for an error
     std::string string_;      // the start of the last string, with its escapes

@@ -127,7 +127,8 @@ void json_record_reader::take_between_records(char next, record_batch& out) {
     }
 }
 
-/// Objects and arrays end with a bracket. These rules end all other values, and broken records.
+/// True if the current record ends before `next`. This applies to scalar values and broken records;
+/// take() ends intact objects and arrays at their closing bracket.
 bool json_record_reader::ends_before(char next) const {
     const bool is_line_end = next == '\n' || next == '\r';
     if (is_in_string_)
@@ -150,7 +151,7 @@ void json_record_reader::take(char next, record_batch& out) {
         last_line_ = line_;
     }
     if (is_in_string_) {
-        // No string goes on in the next line, so the record's brackets still show where it ends.
+        // A line end also closes a broken string, so that later brackets still end the record.
         is_in_string_ = (is_escaped_ || next != '"') && next != '\n' && next != '\r';
         is_escaped_ = !is_escaped_ && next == '\\';
     } else if (next == '"') {
@@ -194,8 +195,10 @@ void json_record_reader::end_record(record_batch& out, bool is_cut_short) {
     compact_.clear();
 }
 
-/// If a document is cut within its array, the next document looks like an element, and a number
-/// may have lost digits. Only the missing comma shows that. Without a path, documents are arrays.
+/// Emits the held array element once `next`, the byte after it, is known. If a document is
+/// truncated inside its array, the next document looks like an element, and a number may have lost
+/// digits. Only a missing comma reveals the truncation. Without a path, only an array can be the
+/// next document.
 void json_record_reader::end_held_record(char next, record_batch& out) {
     const bool is_cut =
         !is_one_of(next, ",]") && (has_path_ || compact_.starts_with('[') || next == '[');
@@ -210,8 +213,8 @@ void json_record_reader::end_held_record(char next, record_batch& out) {
     compact_.clear();
 }
 
-/// A line that is cut after a comma, a colon or a bracket seems to go on in the next line. Once the
-/// record has turned out to be broken, each of its lines is read by itself.
+/// Reads each line of a broken record as a record of its own. In JSON Lines, a line that is
+/// truncated after a comma, a colon or a bracket seems to continue, and swallows the next lines.
 void json_record_reader::split_lines(record_batch& out) {
     const std::string text = std::exchange(source_, {});
     compact_.clear();
@@ -239,7 +242,8 @@ record& json_record_reader::add_record(std::uint64_t line, record_batch& out) {
                                            .number_in_line = number_in_line_});
 }
 
-/// Without the wrapper, an array would be split when it is read again, and null refused.
+/// True if the record's `framed` text needs wrapper_ around it to be read again as the same task.
+/// Unwrapped, the record would not be at the path, an array would be split, and null refused.
 bool json_record_reader::needs_wrapper() const {
     return has_path_ || compact_.starts_with('[') || compact_ == "null";
 }
@@ -291,7 +295,7 @@ void json_record_reader::add_leading_nulls(record_batch& out) {
 
 void json_record_reader::finish(record_batch& out) {
     if (is_in_record_)
-        end_record(out, array_line_ != 0); // a number may lack digits
+        end_record(out, array_line_ != 0); // in an open array, a number may be truncated
     if (is_held_)
         end_held_record('\0', out);
     if (array_line_ != 0) {

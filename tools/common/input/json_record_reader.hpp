@@ -14,14 +14,15 @@ namespace taskwire::tools {
 
 /// Splits a stream of JSON in UTF-8 into records: the elements of each top-level array, and all
 /// other top-level values. A body is the record without its white space, so numbers and the order
-/// of members stay as they are written. The body of a string is its text. `framed` is one line.
-/// The reader only finds where records end; nlohmann-json checks them. It does no I/O, and holds at
-/// most one incomplete record.
+/// of members stay as they are written. The body of a string is its text. record::framed holds the
+/// record as one line.
+/// The reader only finds where records end; nlohmann-json validates them. The reader does no I/O,
+/// and holds at most one incomplete record.
 class json_record_reader {
   public:
-    /// With a `path`, the records are the elements of the array there, in each top-level value. A
-    /// record of more than `size_max` bytes without white space is passed on in pieces, as too
-    /// large.
+    /// With a `path`, the records are the elements of the array at that path in each top-level
+    /// value. A record of more than `size_max` bytes without white space is passed on in pieces, as
+    /// too large.
     json_record_reader(const std::optional<json_path>& path, std::size_t size_max)
         : has_path_(path.has_value()),
           finder_(path.value_or(json_path{})),
@@ -53,10 +54,10 @@ class json_record_reader {
 
     // the record that is being read
     bool is_in_record_ = false;
-    bool is_held_ = false;    // it is complete, and waits for the comma or bracket after it
-    bool has_pieces_ = false; // its start has been passed on
+    bool is_held_ = false;    // the record is complete, but a comma or bracket must follow
+    bool has_pieces_ = false; // the record is too large, and its start has been passed on
     bool are_pieces_wrapped_ = false;
-    char last_token_ = '\0';      // its last byte that is not white space
+    char last_token_ = '\0';      // the record's last byte that is not white space
     std::uint64_t last_line_ = 0; // the line of last_token_
     std::string source_;
     std::string compact_;
@@ -67,10 +68,11 @@ class json_record_reader {
 
     std::uint64_t line_ = 1;
     std::uint64_t number_ = 0;
-    std::uint64_t previous_line_ = 0; // where the previous record starts
+    std::uint64_t previous_line_ = 0; // the line where the previous record starts
     std::uint64_t number_in_line_ = 0;
-    std::vector<std::uint64_t> null_lines_; // held back while the input has nothing else
-    std::uint64_t array_line_ = 0; // where the open array of records starts; 0 if there is none
+    /// The lines of top-level nulls, which are held back until another kind of record arrives.
+    std::vector<std::uint64_t> null_lines_;
+    std::uint64_t array_line_ = 0; // the line where the open array of records starts, or 0
     std::uint64_t array_count_ = 0;
     std::size_t bom_size_ = 0; // bytes of a byte order mark that have been skipped
     char previous_ = '\0';
@@ -79,7 +81,7 @@ class json_record_reader {
     // the last batch
     std::deque<std::string> bodies_;
     std::string lines_;
-    std::uint64_t dropped_ = 0; // bytes of all earlier lines
+    std::uint64_t dropped_ = 0; // the total size of lines_ in all earlier batches
 };
 
 } // namespace taskwire::tools

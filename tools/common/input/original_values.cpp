@@ -15,15 +15,15 @@ namespace taskwire::tools {
 
 namespace {
 
-/// What a reader of the worker's line gets. In comparisons, the order of members and the spelling
-/// of numbers do not count.
+/// Returns `value` as a program would parse it from the worker's JSON line. Comparing such results
+/// ignores the order of members and the spelling of numbers.
 nlohmann::json as_read(const nlohmann::ordered_json& value) {
     return nlohmann::json::parse(
         value.dump(-1, ' ', false, nlohmann::ordered_json::error_handler_t::replace));
 }
 
-/// The original fields that are printed under one name. There can be several, of which a JSON
-/// object keeps one.
+/// The original fields that are printed under the same name. A JSON object keeps only one of those
+/// fields.
 struct namesakes {
     std::vector<field> fields;
     std::set<nlohmann::json> printed_values;
@@ -32,7 +32,7 @@ struct namesakes {
 
 array restore_elements(array_view read, array_view originals);
 
-/// A table or array that was changed can still have unchanged parts.
+/// Restores the unchanged parts of a table or array that was changed.
 table_value restore_parts(const field_value& read, const field_value& original) {
     if (const auto fields = read.as_table(), old = original.as_table(); fields && old)
         return restore_fields(*fields, *old);

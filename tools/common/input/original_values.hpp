@@ -5,9 +5,10 @@
 #include <string>
 #include <string_view>
 
-/// JSON cannot hold bytes that are not UTF-8, nor AMQP's field types, so the worker's lines carry
-/// the originals as well. An original replaces a value only while that value is still what the
-/// worker printed for it: changes and removals by a filter such as jq are kept.
+/// JSON cannot hold bytes that are not UTF-8, nor AMQP's field types, so the JSON lines that the
+/// worker prints also carry the original values. When such a line is read back, an original
+/// replaces a value only if the value is still what the worker printed. So changes and removals by
+/// a filter such as jq are kept.
 namespace taskwire::tools {
 
 /// The text that the worker prints for these bytes: U+FFFD replaces what is not UTF-8.

@@ -7,7 +7,8 @@
 
 namespace taskwire::tools {
 
-/// A user who types 0 usually wants the opposite of what the broker does then.
+/// Refuses 0: a user who types 0 usually means "no expiry", but the broker would expire the task at
+/// once.
 std::string parse_ttl(std::string_view text, std::chrono::milliseconds& out) {
     std::string fault = parse_duration(text, out);
     if (fault.empty() && out.count() == 0)

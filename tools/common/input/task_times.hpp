@@ -6,14 +6,15 @@
 #include <string>
 #include <string_view>
 
-/// A task's time to live and earliest start, from an option or from a field of a JSON line. Each
-/// function returns what is wrong, or "" if nothing is.
+/// Parses a task's time to live and earliest start, from an option or from a field of a JSON line.
+/// Each function returns what is wrong, or "" if nothing is.
 namespace taskwire::tools {
 
 std::string parse_ttl(std::string_view text, std::chrono::milliseconds& out);
 std::string parse_begin(const std::string& text, std::chrono::system_clock::time_point& out);
 
-/// Why no task with these defaults can be delayed. `name` is what asks for the delay.
+/// Returns why tasks with these defaults cannot be delayed, or "" if they can. `name` is what the
+/// message calls the delay, such as "--delay".
 std::string fault_of_delay(const task_defaults& defaults, std::string_view name);
 
 } // namespace taskwire::tools

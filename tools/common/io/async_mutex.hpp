@@ -13,7 +13,7 @@ class async_mutex {
     using line = std::list<wake_up>; // the first waiter holds the mutex
 
   public:
-    /// Holds the mutex, or a place in its line, until it is destroyed.
+    /// Holds the mutex, or a place among the waiters, until the guard is destroyed.
     class guard {
       public:
         guard(line& waiters, line::iterator place) : waiters_(&waiters), place_(place) {}

@@ -13,10 +13,11 @@
 
 namespace taskwire::tools {
 
-/// Reads a line from the terminal on stdin without blocking the event loop, which must go on with
-/// its heartbeats. Returns true if it starts with y.
+/// Reads a line from the terminal on stdin without blocking the event loop, which must keep sending
+/// heartbeats. Returns true if the line starts with y or Y.
 inline asio::awaitable<bool> await_yes(asio::any_io_executor executor) {
-    const status_flags_guard flags(STDIN_FILENO); // the terminal is our parent's, too
+    // Restores stdin's flags afterwards, because the parent process shares the terminal.
+    const status_flags_guard flags(STDIN_FILENO);
     asio::posix::stream_descriptor terminal(executor, ::dup(STDIN_FILENO));
     std::error_code fault;
     co_await terminal.async_wait(asio::posix::stream_descriptor::wait_read,

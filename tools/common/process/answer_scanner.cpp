@@ -27,7 +27,7 @@ child_answer parse_answer(std::string_view after_ticket) {
     return {static_cast<int>(status), std::string(without_blanks(text.substr(word.size())))};
 }
 
-/// The size of the longest end of `bytes` with which `marker` starts.
+/// Returns the size of the longest suffix of `bytes` that is a prefix of `marker`.
 std::size_t partial_match_size(std::string_view bytes, std::string_view marker) {
     std::size_t size = std::min(bytes.size(), marker.size());
     while (size > 0 && !bytes.ends_with(marker.substr(0, size)))
@@ -60,7 +60,8 @@ answer_scanner::result answer_scanner::feed(std::string_view bytes) {
     return {bytes.substr(0, bytes.size() - held_.size())};
 }
 
-/// A NUL also ends the answer: a child whose requests end in NUL may well answer alike.
+/// A NUL ends the answer just as a newline does, because a child that gets NUL-terminated requests
+/// may terminate its answers the same way.
 answer_scanner::result answer_scanner::read_answer(std::string_view output,
                                                    std::string_view bytes) {
     const std::size_t end = bytes.find_first_of(std::string_view("\n\0", 2));

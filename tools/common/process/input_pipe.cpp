@@ -38,7 +38,7 @@ void input_pipe::close() {
 
 void input_pipe::send(std::string_view request) {
     request_start_ = written_ + (backlog_.size() - backlog_written_);
-    if (!backlog_.empty()) { // the child has answered before it had read all
+    if (!backlog_.empty()) { // the child answered before reading all of the previous request
         backlog_ += request;
         return;
     }
@@ -47,7 +47,7 @@ void input_pipe::send(std::string_view request) {
         await_room();
 }
 
-/// A pipe without a reader takes nothing, so those bytes are dropped.
+/// If the pipe has no reader any more, the bytes are dropped and the result is empty.
 std::string_view input_pipe::write_some(std::string_view bytes) {
     asio::error_code error;
     const std::size_t size = writer_.write_some(asio::buffer(bytes), error);

@@ -24,7 +24,8 @@ class input_pipe {
     /// Drops what has not been written.
     void close();
 
-    /// What does not fit into the pipe follows as the child reads.
+    /// Writes the request. Bytes that do not fit into the pipe are written later, as the child
+    /// reads.
     void send(std::string_view request);
     /// True if the child has taken a byte of the last request. This works even after the child has
     /// exited, but not after close().
@@ -43,7 +44,7 @@ class input_pipe {
     std::string backlog_;
     std::size_t backlog_written_ = 0;
     std::uint64_t written_ = 0;       // bytes written since open()
-    std::uint64_t request_start_ = 0; // the offset of the last request in those bytes
+    std::uint64_t request_start_ = 0; // the offset of the last request, counted like written_
 };
 
 } // namespace taskwire::tools

@@ -27,13 +27,14 @@ std::string read_proc_file(const std::string& path) {
     return read_file(path, size_max, text) ? std::string() : text;
 }
 
-/// "pipe:[INODE]" for a pipe without a name.
+/// Returns the target of a descriptor's link in /proc, such as "pipe:[INODE]" for an unnamed pipe.
 std::string file_behind(const std::string& descriptor_path) {
     std::error_code gone;
     return std::filesystem::read_symlink(descriptor_path, gone);
 }
 
-/// The number in the line `NAME: NUMBER`, which must not be the first. 0 if there is none.
+/// Returns the number in the line `NAME: NUMBER` of `text`, or 0 if there is no such line. The
+/// first line of `text` is not searched.
 std::uint64_t proc_field(const std::string& text, std::string_view name, int base = 10) {
     const std::string label = fmt::format("\n{}:", name);
     const std::size_t offset = text.find(label);
@@ -43,8 +44,8 @@ std::uint64_t proc_field(const std::string& text, std::string_view name, int bas
 
 enum class thread_state { active, blocked, may_poll_pipe, reads_pipe };
 
-/// True if the system call may be waiting for the pipe. /proc lists the descriptors of epoll, but
-/// not those of poll() and select(), so these two always count.
+/// True if the system call may be waiting for the pipe. /proc lists the descriptors that epoll
+/// watches, but not those of poll() and select(), so the result is always true for these two calls.
 bool may_poll(long call, const std::string& first_descriptor_info, const std::string& pipe) {
     bool is_poll = call == SYS_ppoll || call == SYS_pselect6;
     bool is_epoll = call == SYS_epoll_pwait;
@@ -84,8 +85,9 @@ thread_state state_of(const std::string& thread_path, const std::string& pipe) {
 struct tree_snapshot {
     pid_t reader = 0;
     bool is_active = false;
-    bool may_poll = false;                       // also if a thread hides its system call
-    std::map<pid_t, std::uint64_t> sleep_counts; // by thread
+    /// A thread may be polling the pipe, or its system call cannot be read.
+    bool may_poll = false;
+    std::map<pid_t, std::uint64_t> sleep_counts; // voluntary context switches, by thread id
 
     bool operator==(const tree_snapshot&) const = default;
 };
@@ -127,7 +129,8 @@ std::uint64_t own_resident_size_of(pid_t process) {
     return resident * static_cast<std::uint64_t>(::sysconf(_SC_PAGESIZE));
 }
 
-/// A shared page counts in equal parts for the processes that share it. 0 if that is unknown.
+/// Returns the proportional set size (PSS) in bytes, or 0 if it is unknown. PSS divides each shared
+/// page equally among the processes that share it.
 std::uint64_t proportional_size_of(pid_t process) {
     return proc_field(read_proc_file(fmt::format("/proc/{}/smaps_rollup", process)), "Pss") << 10U;
 }
@@ -141,7 +144,8 @@ std::optional<pipe_reader> find_pipe_reader(pid_t session, int pipe) {
     const tree_snapshot seen = snapshot_of(session, pipe_name);
     if (seen.reader == 0)
         return std::nullopt;
-    // Threads that take turns can each be seen waiting. Equal snapshots prove that none has run.
+    // One snapshot is not enough: threads that take turns can each be seen waiting. Two equal
+    // snapshots prove that no thread has run in between.
     const bool is_deadlocked = !seen.is_active && seen == snapshot_of(session, pipe_name);
     const std::string name = read_proc_file(fmt::format("/proc/{}/comm", seen.reader));
     return pipe_reader{name.substr(0, name.find('\n')), seen.reader == session, is_deadlocked};

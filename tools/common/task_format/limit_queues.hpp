@@ -10,14 +10,15 @@
 namespace taskwire::tools {
 
 inline constexpr std::uint32_t shared_burst_max = 100'000;
-/// The record of a start must expire before its queue does.
+/// The longest lifetime of a message in limit_queues::starts. Such a message records the start of a
+/// task, and must expire before the unused queue does.
 inline constexpr std::chrono::days record_lifetime_max{2};
 
 /// The queues of a limit that workers share. They hold no tasks, and expire when nobody uses them.
 struct limit_queues {
     planned_queue permits; // each consumer is a permit
     planned_queue line;    // each consumer is a worker that waits for a permit
-    planned_queue starts;  // for a slow rate: one message per start that still counts
+    planned_queue starts;  // for a slow rate: one message per start that counts against the rate
     bool is_rate = false;
 
     std::vector<planned_queue> all() const {

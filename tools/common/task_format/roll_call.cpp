@@ -14,7 +14,8 @@ namespace {
 constexpr std::size_t roll_call_size_max = std::size_t{128} << 10U;
 constexpr std::size_t reported_text_size_max = 255;
 constexpr std::size_t reported_delay_count_max = 32;
-constexpr std::uint64_t reported_number_max = std::uint64_t{1} << 40U; // sums cannot overflow
+/// Reported numbers are capped so that their sums cannot overflow.
+constexpr std::uint64_t reported_number_max = std::uint64_t{1} << 40U;
 /// A roll-call queue expires when unused, because auto-delete does not act on a queue whose
 /// consumers were lost in a broker crash.
 constexpr std::int64_t unused_roll_call_ms = 60'000;

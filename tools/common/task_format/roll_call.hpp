@@ -14,31 +14,33 @@
 #include <string_view>
 #include <vector>
 
-/// How `status` asks the workers of a queue, and what they answer. Tools of different releases meet
-/// here, so fields may be added, but none changes. docs/task-format.md describes the exchange.
+/// The roll call: the questions that `status` sends to the workers of a queue, and their answers.
+/// Tools of different releases exchange these messages, so fields may be added but never changed.
+/// docs/task-format.md describes the exchange.
 namespace taskwire::tools {
 
-/// All workers of `queue` consume from its roll-call queue, which deals the questions to them in
-/// turn.
+/// All workers of `queue` consume from its roll-call queue, which distributes the questions
+/// round-robin.
 std::string roll_call_queue_of(const std::string& queue);
-/// The standby queue replaces the roll-call queue while that queue's node is down. The permissions
-/// that earlier releases need cover this name, and those releases mistake it neither for a reply
-/// queue nor for a lease queue.
+/// The standby queue replaces the roll-call queue while the roll-call queue's node is down. The
+/// name is chosen for compatibility: permissions that were set up for earlier releases cover it,
+/// and those releases do not mistake it for a reply queue or a lease queue.
 std::string standby_queue_of(const std::string& queue);
 /// `name` is that of a roll-call queue or a standby queue. *Errors*: throws queue_name_error.
 planned_queue plan_roll_call_queue(std::string name);
 
-/// The queue is paused while an exchange of this name exists. Unlike a queue, an exchange is on
-/// every node, and no policy or queue limit applies to it.
+/// Returns the name of the pause marker: `queue` is paused while an exchange of this name exists.
+/// The marker is an exchange because an exchange exists on every node, and no policy or queue limit
+/// applies to it.
 std::string pause_marker_of(const std::string& queue);
 
-/// `is_paused` is the state that the asker has found. A worker that disagrees checks the pause
-/// marker before it answers.
+/// `is_paused` tells the workers whether the sender found the queue paused. A worker that disagrees
+/// checks the pause marker before it answers.
 std::string make_question(std::optional<bool> is_paused);
 std::optional<bool> pause_in_question(std::string_view question);
 
-/// Returns the start of a reply queue's UUID, which sorts by age. Reports carry only this key,
-/// because the whole name would let others read the queue.
+/// Returns the start of the UUID in a reply queue's name; these keys sort by the queue's age.
+/// Reports carry only this key, because the whole name would let others read the queue.
 std::string reply_queue_key(std::string_view reply_queue);
 
 enum class cancel_mode {
@@ -62,7 +64,8 @@ struct cancel_request {
 };
 
 std::string make_cancel_question(const cancel_request& request);
-/// Returns nothing if there is no request, or one that this release does not fully understand.
+/// Returns nothing if the question has no cancel request, or has a request that this release does
+/// not fully understand.
 std::optional<cancel_request> cancel_in_question(std::string_view question);
 
 struct found_task {
@@ -75,10 +78,10 @@ struct cancel_progress {
     static constexpr std::size_t found_count_max = 200;
 
     std::string refusal = {};           // why the worker does not take part; "" if it does
-    std::uint64_t part_count = 0;       // the parts of the selection that the worker has
+    std::uint64_t part_count = 0;       // how many parts of the selection the worker has received
     std::uint64_t leaving = 0;          // selected tasks that are on their way back to a queue
     std::uint64_t ending = 0;           // cancelled tasks that are not in the failed queue yet
-    std::vector<found_task> found = {}; // the next tasks that the command has not received
+    std::vector<found_task> found = {}; // the next found tasks that `cancel` has not yet received
 };
 
 /// A worker's report about itself, with its counts for one queue. It contains no bodies, commands
@@ -98,7 +101,7 @@ struct worker_report {
     std::string version = {};
     std::uint64_t slots = 0;
     std::uint64_t busy = 0;     // busy slots, across all queues
-    std::string not_ready = {}; // the reason; "" if the worker is ready
+    std::string not_ready = {}; // why the worker is not ready, or ""
     std::uint64_t consumers = 0;
     std::uint64_t running = 0;
     std::uint64_t prefetched = 0; // held, but not started
@@ -111,8 +114,9 @@ struct worker_report {
     std::vector<std::chrono::milliseconds> retry_delays = {};
     std::string failed_queue = {};
     std::vector<std::string> lease_queues = {};
-    std::string waiting_for = {};     // the option of a shared limit that is reached, or ""
-    std::optional<bool> replies = {}; // whether it has --reply; empty for older workers
+    /// The option, such as --shared-rate, whose shared limit the worker is waiting for, or "".
+    std::string waiting_for = {};
+    std::optional<bool> replies = {}; // whether the worker has --reply; empty for older workers
     /// For a worker without --reply: how many tasks it has received for each recent
     /// reply_queue_key().
     std::map<std::string, std::uint64_t> unanswered = {};
@@ -125,8 +129,8 @@ std::string progress_line_of(std::string_view output);
 
 nlohmann::ordered_json to_json(const worker_report& report);
 
-/// Anybody can answer, so this makes all texts short and printable, and bounds all numbers.
-/// Returns nothing if it is not a report.
+/// Any client can answer a roll call, so this makes all texts short and printable, and bounds all
+/// numbers. Returns nothing if `answer` is not a report.
 std::optional<worker_report> parse_report(std::string_view answer);
 
 } // namespace taskwire::tools

@@ -48,12 +48,13 @@ std::optional<field_value> header_of(const delivery& task, std::string_view name
     return task.headers().find(name);
 }
 
-/// Returns nothing if the task's queue does not count deliveries. On a first delivery, any counts
-/// come from another queue and were copied by whoever moved the message, so they are ignored.
+/// Returns the crashes that the task's queue has counted, or nothing if the queue does not count
+/// deliveries. On a first delivery, any counts come from another queue and were copied by whoever
+/// moved the message, so they are ignored.
 ///
 /// RabbitMQ 4.3 keeps a separate count that includes requeues without a failure. The first such
-/// requeue is not a crash, because the delivery may never have arrived. Later ones count, or a task
-/// could be requeued for ever.
+/// requeue is not a crash, because the delivery may never have arrived. Later requeues count as
+/// crashes, because otherwise a task could be requeued for ever.
 std::optional<std::uint64_t> count_crashes(const delivery& task) {
     if (!task.redelivered())
         return 0;

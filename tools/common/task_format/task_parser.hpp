@@ -23,8 +23,8 @@ bool has_task_header(const delivery& task);
 /// as an attempt, so the run after it has the same number.
 std::uint64_t attempt_of(const spec::basic::properties& properties);
 
-/// A quorum queue counts crashes in `x-delivery-count` and `x-acquired-count`. Those start at 0 for
-/// a copy of the task, which therefore carries the earlier crashes in `task-crashes`.
+/// A quorum queue counts crashes in `x-delivery-count` and `x-acquired-count`. Both counts restart
+/// at 0 for a copy of the task, so a copy carries the earlier crashes in `task-crashes`.
 crash_marks crash_marks_of(const delivery& task);
 
 /// True if the task may have been started before, even if the broker sees its copy as new.
@@ -32,7 +32,7 @@ bool is_redelivered(const delivery& task);
 
 /// The lease queue that the task has returned from, or that its copy waits in; "" if none.
 std::string_view lease_of(const delivery& task);
-/// The turn number of the copy in a lease queue.
+/// The `task-lease-turn` of a task's copy in a lease queue, which grows with each renewal.
 std::uint64_t lease_turn_of(const delivery& task);
 
 /// Where the task was first published.
@@ -41,13 +41,15 @@ task_origin origin_of(const delivery& task);
 /// How long the task must still wait.
 delay_left delay_of(const delivery& task, std::chrono::system_clock::time_point now);
 
-/// This header keeps the result of end_of_wait() on a copy whose `expiration` no longer covers the
-/// whole wait. Like all x-death headers, it is dropped from later copies.
+/// This header stores the result of end_of_wait() on a copy of a waiting task, if the copy's
+/// `expiration` no longer covers the whole wait. Like all x-death headers, this header is dropped
+/// from later copies.
 inline constexpr std::string_view wait_end_header = "x-death-leaves-at";
 
-/// When a task that was read from a retry queue should leave it; nothing if the message does not
-/// show that. For a retry this is up to a second late. For a delayed task it may be before the task
-/// is due, because a worker then postpones the task again. *Units*: since 1970.
+/// When a task that was read from a retry queue should leave that queue; nothing if the message
+/// does not show the time. For a retry, the result is up to a second late. For a delayed task, the
+/// result may be before the task is due: a worker then postpones the task again.
+/// *Units*: since 1970.
 std::optional<std::chrono::milliseconds> end_of_wait(const delivery& task);
 
 /// When the task was published, became due or came back from a retry queue, whichever is last;
@@ -66,11 +68,12 @@ inline constexpr std::uint64_t date_max_s = 253'402'300'799;
 struct failure_record {
     std::string error = {};                     // one line; "" if unknown
     std::uint64_t failed_at_s = 0;              // since 1970; 0 if unknown
-    std::optional<std::uint64_t> attempts = {}; // empty if no worker recorded any
-    std::optional<int> exit_status = {};        // as in a shell
+    std::optional<std::uint64_t> attempts = {}; // empty if no worker recorded an attempt
+    std::optional<int> exit_status = {};        // as a shell would report it in $?
 };
 
-/// Reads the worker's headers, or `x-death` if they name no error.
+/// Reads the failure from the headers that a worker added, or from `x-death` if those headers name
+/// no error.
 failure_record failure_of(const delivery& task);
 
 bool was_dead_lettered(const delivery& task);

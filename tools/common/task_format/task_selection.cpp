@@ -14,11 +14,12 @@ namespace taskwire::tools {
 namespace {
 
 constexpr std::size_t uuid_tag_size = 8;
-/// Tags are matched only in lists of up to this many ids. In a longer list, an id could equal
-/// another task's tag by chance.
+/// A tag is the last uuid_tag_size digits of a task's id. Tags are matched only in lists of up to
+/// this many ids, because in a longer list an id could equal another task's tag by chance.
 constexpr std::size_t tag_count_max = 100;
 
-/// The literal parts between the wildcards. An end without an anchor counts as a wildcard.
+/// Returns the literal parts between the wildcards. A pattern without `^` or `$` is treated as if
+/// it had a `*` at that end.
 std::vector<std::string> split_at_wildcards(std::string_view pattern) {
     const bool is_anchored = pattern.starts_with('^');
     std::vector<std::string> parts(is_anchored ? 1 : 2);

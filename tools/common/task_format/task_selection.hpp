@@ -19,19 +19,22 @@ std::string task_id_of(const delivery& task);
 
 /// True if `text` contains `pattern`. `*` stands for any bytes, a leading `^` for the start of the
 /// text, and a trailing `$` for its end or its final newline. A backslash makes these three
-/// literal. It never backtracks, so it is safe for patterns from other clients.
+/// characters literal. Matching never backtracks, so it is safe for patterns from other clients.
 bool contains_pattern(std::string_view text, std::string_view pattern);
 
-/// The tasks that an operator means. A task must meet every condition that is set.
+/// Selects the tasks that a command acts on. A task must meet every condition that is set.
 struct task_selection {
     using name_set = std::set<std::string, std::less<>>;
 
     static constexpr std::size_t pattern_size_max = 1'000;
     static constexpr std::size_t header_count_max = 100;
 
-    std::optional<name_set> ids = {};                // any of them; an empty set selects nothing
-    std::map<std::string, std::string> headers = {}; // all must match; non-strings as JSON
-    name_set reply_queues = {};                      // any of them
+    /// A task must have one of these ids. An empty set selects nothing.
+    std::optional<name_set> ids = {};
+    /// A task must have all of these headers. Values that are not strings are compared as JSON.
+    std::map<std::string, std::string> headers = {};
+    /// A task's reply_to must be one of these queues.
+    name_set reply_queues = {};
     std::string body_pattern = {};
 
     bool has_filters() const {

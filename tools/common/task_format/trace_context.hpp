@@ -5,7 +5,8 @@
 #include <utility>
 #include <vector>
 
-/// A W3C trace context travels from the producer's environment, through headers, to the command's.
+/// A W3C trace context travels from the producer's environment, through the task's headers, to the
+/// environment of the worker's command.
 namespace taskwire::tools {
 
 /// Adds the headers for these values of $TRACEPARENT and $TRACESTATE, unless `headers` has a

@@ -15,7 +15,7 @@ struct typed_rate {
     std::uint64_t count = 1;
     std::chrono::milliseconds span{0};
 
-    /// Rounds up: never faster than was asked for.
+    /// The time between two events, rounded up so that the rate is never exceeded.
     std::chrono::nanoseconds interval() const {
         const std::chrono::nanoseconds least{1};
         return (span - least) / static_cast<std::int64_t>(count) + least;
@@ -33,7 +33,7 @@ inline std::string shorten_unit(const std::string& time) {
 }
 
 /// Parses `10/s`, `100/5min`, or a bare number, which means per second. Returns what is wrong with
-/// it, or "".
+/// the text, or "".
 inline std::string read_rate(const std::string& text, typed_rate& out) {
     const std::size_t slash = text.find('/');
     std::string time = slash == std::string::npos ? "s" : shorten_unit(text.substr(slash + 1));

@@ -15,7 +15,8 @@ namespace {
 
 constexpr std::string_view system_zone = "/etc/localtime";
 
-/// For these names, also below Etc/, the C library's fallback is correct.
+/// These names mean UTC, with or without `Etc/`. A missing zone file is harmless for them, because
+/// the C library falls back to UTC.
 constexpr std::array<std::string_view, 5> utc_names{"UTC", "UCT", "GMT", "Universal", "Zulu"};
 
 /// Source: RFC 8536, section 3.1.
@@ -29,13 +30,13 @@ bool is_zone_file(const std::filesystem::path& path) {
     return std::string_view(magic.data(), size) == "TZif";
 }
 
-/// An absolute name is its own path.
+/// Returns the path of a zone's file. An absolute `name` is returned unchanged.
 std::filesystem::path path_of_zone(const std::filesystem::path& name) {
     const char* const folder = std::getenv("TZDIR");
     return (folder != nullptr && *folder != '\0' ? folder : "/usr/share/zoneinfo") / name;
 }
 
-/// True if it starts like a POSIX rule, which needs no file: CET-1CEST, <+03>-3.
+/// True if `text` starts like a POSIX TZ rule, which needs no zone file: CET-1CEST, <+03>-3.
 bool is_zone_rule(std::string_view text) {
     const std::size_t name_size =
         text.starts_with('<')
@@ -53,7 +54,7 @@ bool is_same_zone_name(std::string_view left, std::string_view right) {
            ::strncasecmp(left.data(), right.data(), left.size()) == 0;
 }
 
-/// The spelling that `name` has in a folder of the database, or "".
+/// Returns the entry of a zoneinfo folder that equals `name` in any letter case, or "".
 std::string find_in_zone_folder(const std::filesystem::path& folder, std::string_view name) {
     std::error_code unreadable;
     for (const auto& file : std::filesystem::directory_iterator(path_of_zone(folder), unreadable))
@@ -83,7 +84,8 @@ std::string missing_time_zone() {
     name.remove_prefix(name.starts_with(':') ? 1 : 0);
     if (is_zone_rule(name) || is_zone_file(path_of_zone(name)))
         return {};
-    // A link names a zone, too. A system without /etc/localtime runs on UTC.
+    // If /etc/localtime is a broken link, its target names the missing zone. A system without
+    // /etc/localtime runs on UTC.
     std::error_code not_a_link;
     const std::string zone = name == system_zone
                                  ? std::filesystem::read_symlink(name, not_a_link).string()

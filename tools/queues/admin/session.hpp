@@ -18,9 +18,9 @@
 /// What the subcommands that inspect and steer queues have in common.
 namespace taskwire::tools::admin {
 
-/// Parses the arguments, and returns the operands as queue names. There must be `count_min` of
-/// them, or at least that many with `allows_more`. Returns nothing if it has printed the help
-/// instead. `parsed` receives the whole command line.
+/// Parses the arguments, and returns the operands as queue names. There must be `count_min`
+/// operands, or at least that many with `allows_more`. Returns nothing if the arguments asked for
+/// help, which is then printed. `parsed` receives the whole command line.
 /// *Errors*: throws usage_error.
 std::optional<std::vector<std::string>>
 parse_queues(const invocation& call, const command_table& table, shared_options& shared,
@@ -30,7 +30,8 @@ parse_queues(const invocation& call, const command_table& table, shared_options&
 command_table make_table(std::string name, command_help help, std::vector<option> options,
                          shared_options& shared, bool creates_queues = false);
 
-/// For a command that shows all queues if none is named. *Errors*: throws usage_error.
+/// Throws usage_error if no queue is named and --api-url is not set: only the management API can
+/// list all queues.
 void require_queue_or_api(const std::vector<std::string>& queues,
                           const stats::reader_options& options);
 
@@ -40,7 +41,7 @@ std::vector<option> with_reader_options(std::vector<option> options, stats::read
 /// Adds the exit statuses that all these subcommands share, and sorts the rows.
 std::vector<help_row> with_usual_statuses(std::vector<help_row> statuses);
 
-/// Ends a step of a command that has already printed the reason.
+/// Thrown to end a command with `exit_status` when the error message has already been printed.
 struct reported_error : std::exception {
     explicit reported_error(int status) : exit_status(status) {}
     explicit reported_error(exit_code code) : exit_status(to_int(code)) {}
@@ -52,21 +53,23 @@ struct reported_error : std::exception {
 /// event loop. A step of the command fails by throwing advice_error or reported_error.
 class session {
   public:
-    /// Names its connections after the command.
+    /// The connection names that the broker shows include the name of the command.
     session(const invocation& call, const shared_options& shared);
     session(const invocation& call, const shared_options& shared, connect_options broker,
             reporter::formatter log_format = nullptr);
 
-    /// Attempts `work`, calls `clean_up`, closes the connections, and returns the exit status.
-    /// It also reports an error of AMQP or of the management API, and returns its status.
+    /// Runs `work` through attempt(), calls `clean_up`, closes the connections, and returns the
+    /// exit status. An error of AMQP or of the management API is printed, and determines the exit
+    /// status.
     template <class Result>
     int run(asio::awaitable<Result> work, const std::function<void()>& clean_up = {}) {
         return run_event_loop(attempt(std::move(work)), clean_up);
     }
 
-    /// Returns the exit status of `step`: what it returns, or else 0, or the status of its failure,
-    /// which is then reported. So a command can still print a summary of its partial work. Errors
-    /// of AMQP and of the management API pass through to run().
+    /// Runs `step`, and returns its result as the exit status (0 for a void step). If the step
+    /// throws advice_error or reported_error, the failure is reported and its status is returned,
+    /// so that the command can still print a summary of its partial work. Errors of AMQP and of the
+    /// management API pass through to run().
     template <class Result>
     asio::awaitable<int> attempt(asio::awaitable<Result> step) {
         int exit_status = 0;
@@ -83,8 +86,9 @@ class session {
         co_return exit_status;
     }
 
-    /// Call it before the first request that changes something. If the broker then stops answering,
-    /// run() reports an unknown outcome, followed by `doubt`.
+    /// Call this before the first request that changes something. If the broker then stops
+    /// answering, run() reports that the outcome is unknown, and prints `doubt`, which tells the
+    /// user what may have happened and how to check.
     void start_change(std::string doubt) { doubt_ = std::move(doubt); }
     /// Asks on the terminal. After a "no", it prints `if_declined` and throws reported_error.
     asio::awaitable<void> require_confirmation(std::string question, const char* if_declined);
@@ -111,7 +115,7 @@ class session {
     std::string doubt_;
 };
 
-/// Writes to stdout. Returns false if its reader has gone. *Errors*: throws std::system_error.
+/// Writes to stdout. Returns false if stdout is a broken pipe. *Errors*: throws std::system_error.
 bool print(std::string_view text);
 
 } // namespace taskwire::tools::admin

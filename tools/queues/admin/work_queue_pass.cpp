@@ -15,7 +15,8 @@ namespace taskwire::tools::admin {
 
 namespace {
 
-/// The copy resets the queue's delivery count, but records that a redelivered task may have run.
+/// Makes the copy that replaces a task in a work queue. Copying resets the broker's delivery count,
+/// so the copy of a redelivered task records in its headers that the task may have run.
 message_copy copy_for_work_queue(const delivery& task, std::string_view login) {
     requeue_note note{.origin = origin_of(task)};
     if (task.redelivered())
@@ -25,7 +26,8 @@ message_copy copy_for_work_queue(const delivery& task, std::string_view login) {
     return copy.message();
 }
 
-/// Other applications may call a queue QUEUE.failed, too, but they declare it differently.
+/// True if the queue `name` exists and is declared as taskwire declares a failed queue. The name
+/// alone is no proof, because another application may also have a queue called QUEUE.failed.
 asio::awaitable<bool> is_our_failed_queue(control_channel& control, std::string name,
                                           broker_version version) {
     std::optional<queue_counts> counts;
@@ -45,7 +47,7 @@ asio::awaitable<bool> is_our_failed_queue(control_channel& control, std::string 
             co_return false;
         if (!is_channel_error(fault))
             throw;
-        co_return counts.has_value(); // the user may not compare it
+        co_return counts.has_value(); // the declare was refused, so existence must suffice
     }
     co_return false;
 }
@@ -54,7 +56,9 @@ bool is_failed_queue_name(const std::string& name) {
     return name.ends_with(failed_queue_of(""));
 }
 
-/// A work queue of ours dead-letters to its failed queue, whatever --failed-queue has called that.
+/// Returns the name of the failed queue that belongs to `queue`. A work queue of taskwire
+/// dead-letters to its failed queue, so its arguments reveal a name that was set with
+/// --failed-queue.
 std::string failed_queue_named_in(const table& arguments, const std::string& queue) {
     const auto text = [&arguments](const char* name) {
         const auto value = arguments.find(name);
@@ -91,7 +95,7 @@ asio::awaitable<source_queue> examine_source(client main_client, control_channel
     try {
         counts = co_await read_counts(control, queue);
     } catch (const error& fault) {
-        if (fault.code() != reply_code::access_refused) // reading may be allowed all the same
+        if (fault.code() != reply_code::access_refused) // the user may still consume
             throw;
     }
     if (!counts)
@@ -126,7 +130,8 @@ asio::awaitable<source_queue> examine_source(client main_client, control_channel
     co_return source;
 }
 
-/// A quorum queue without a leader looks empty, so an empty queue is counted again by its leader.
+/// If the queue seems empty, asks its leader for the count, because a quorum queue without a leader
+/// also reports zero. Throws advice_error if there is no count, and otherwise returns true.
 asio::awaitable<bool> check_leader(browse::queue_pass& pass, std::string queue) {
     if (!pass.reader().seems_empty())
         co_return true;

@@ -15,33 +15,37 @@ struct source_queue {
     std::string name;
     bool is_classic = false;
     bool is_requeue_free = false; // a requeue does not count towards a delivery limit
-    bool is_ours = false;         // taskwire uses the queue, so its readers understand copies
-    bool has_ttl = false;         // by its arguments; AMQP does not show policies
+    bool is_ours = false;         // taskwire uses the queue, so consumers understand copies
+    bool has_ttl = false;         // has x-message-ttl; a TTL from a policy is not detected
 };
 
-/// Adapts a plan to its queue. *Errors*: throws advice_error if the queue must not be read.
+/// Adjusts the plan of a pass to the properties of the queue that will be read. *Errors*: throws
+/// advice_error if the queue must not be read.
 using pass_planner = std::function<void(const source_queue&, browse::pass_plan&)>;
 
-/// A planner that requeues instead of copying in retry and lease queues, and in queues of other
-/// applications where a requeue is free. Work queues of taskwire still get copies, because workers
-/// would count a requeue as a crash.
+/// A pass_planner that puts messages back by requeue instead of by copy. It applies to retry and
+/// lease queues, and to other applications' queues in which a requeue does not count towards a
+/// delivery limit. Work queues of taskwire still get copies, because workers would count a requeue
+/// as a crash.
 void requeue_foreign_messages(const source_queue& source, browse::pass_plan& plan);
 
-/// Completes a plan that searches for selected tasks. If the other tasks are copied, the pass reads
-/// the whole queue, which keeps their order. If they are requeued, it must hold them all
-/// unacknowledged, so it reads a limited number.
+/// Completes a plan that searches for selected tasks. If the unselected tasks are put back by copy,
+/// the pass reads the whole queue, which keeps their order. If they are requeued, they all stay
+/// unacknowledged until the end, so the number of tasks to read is limited.
 void plan_search(browse::queue_pass& pass, browse::pass_plan& plan);
-/// Warns and returns false if a search has stopped before the end of the queue. Returns true for a
-/// search that has overlapped with another pass, which check_overlap() judges.
+/// Warns and returns false if a search has stopped before the end of the queue. Returns true if
+/// another pass was reading the queue at the same time; check_overlap() handles that case.
 bool check_search_is_complete(reporter& log, browse::queue_pass& pass, const std::string& queue);
-/// Call this if a search has overlapped with another pass over `queue`, whose unacknowledged tasks
-/// were invisible. Reports an error and returns false, unless all selected ids were found.
+/// Call this if another pass was reading `queue` during a search, because the search could not see
+/// the tasks that the other pass held. Reports an error and returns false, unless all selected ids
+/// were found.
 bool check_overlap(reporter& log, const std::string& queue, const task_selection& selection,
                    const task_search& search);
 
-/// Makes a pass over a queue, unless reading could harm the queue. If `main_client` is null, it
-/// opens the main connection and closes it afterwards. Unless `adapt` decides otherwise, kept tasks
-/// go back as a worker would hand them back. Reports any problem, and returns the exit status.
+/// Makes a pass over a queue, unless reading could harm the queue. If `main_client` is null, the
+/// main connection is opened for the pass and closed afterwards. By default, tasks that stay in the
+/// queue are put back as copies; `adapt` can change that. Reports any problem, and returns the exit
+/// status.
 asio::awaitable<int> pass_over(session& session, client main_client, browse::queue_pass& pass,
                                browse::pass_plan plan, pass_planner adapt);
 

@@ -7,7 +7,7 @@
 
 namespace taskwire::tools {
 
-/// Ends a step of a command. Whoever catches it reports the advice, which has the exit status.
+/// Thrown when a command fails. The advice holds the message to print and the exit status.
 class advice_error : public std::runtime_error {
   public:
     explicit advice_error(advice reason)

@@ -18,25 +18,29 @@ namespace taskwire::tools {
 
 namespace {
 
-/// A connection that is blocked, or still waits for a leader, does not answer a close.
+/// How long to wait for connection.close-ok. The broker sends none while the connection is blocked,
+/// or while a request still waits for a queue's leader.
 constexpr std::chrono::seconds close_time_max{1};
 constexpr std::chrono::seconds control_idle_time{5};
-/// How long a purpose shares a connection before it tries again. The broker logs each refusal.
+/// How long a purpose shares a connection before it tries again to open its own. The attempts are
+/// spaced out because the broker logs each refusal.
 constexpr std::chrono::seconds sharing_time{30};
-/// Workers open a second connection for a moment, so a refusal at the connection limit is often
-/// temporary, and worth retrying.
+/// How often to try to connect at the broker's connection limit. A refusal is often temporary,
+/// because workers open a second connection for a moment.
 constexpr int connect_count_max = 7;
 constexpr std::chrono::milliseconds connect_pause{500};
 constexpr std::chrono::milliseconds channel_count_lag{200};
-/// Requests that were sent before the optional channels had closed can fail for this long.
+/// For this long after the first refusal of a channel, requests can still fail because they were
+/// sent before the optional channels had closed.
 constexpr std::chrono::seconds release_time_max{2};
 constexpr std::chrono::seconds credentials_interval{1};
-/// RabbitMQ 4 holds a request to a queue on a dead node for a minute, and its channel stays open
-/// meanwhile. Source: RabbitMQ 4.3.5, rabbit_amqqueue.erl, with/4.
+/// The request timeout of the probe connection. It exceeds the minute for which RabbitMQ 4 holds a
+/// request to a queue on a dead node, with the request's channel still open. Source: RabbitMQ
+/// 4.3.5, rabbit_amqqueue.erl, with/4.
 constexpr std::chrono::seconds probe_time_max{90};
 
 /// The first version with connection.update-secret. RabbitMQ's internal authentication backend
-/// ignores that request, so sending it a password does no harm.
+/// ignores that request, so sending a password in the request does no harm.
 /// Source: RabbitMQ 3.10 to 4.3, rabbit_access_control.erl, update_state/2.
 constexpr broker_version knows_update_secret{3, 8, 0};
 
@@ -91,7 +95,8 @@ asio::awaitable<client> connection_pool::open_main() {
 asio::awaitable<connection_ptr> connection_pool::connection_for(purpose use, sharing rule) {
     slot& own_slot = slot_of(use);
     const async_mutex::guard turn = co_await own_slot.connecting.lock();
-    // A connection of its own could take the only place from the one that is reconnecting.
+    // The shared connection is reconnecting, and the broker is at its connection limit. Fail now: a
+    // new connection could take the only free place, and lock the shared connection out.
     if (own_slot.shares_until && own_slot.has_met_limit && own_slot.connection &&
         own_slot.connection->is_reconnecting())
         throw error(failure{make_error_code(errc::connection_lost)});
@@ -102,7 +107,8 @@ asio::awaitable<connection_ptr> connection_pool::connection_for(purpose use, sha
     co_return own_slot.connection;
 }
 
-/// The one place that decides what a refused connection means.
+/// Opens a connection for `use`. If the broker refuses it, this function decides whether to try
+/// again, share another purpose's connection, or throw.
 asio::awaitable<void> connection_pool::connect_or_share(purpose use, sharing rule,
                                                         const client_options* recovery) {
     slot& own_slot = slot_of(use);
@@ -139,7 +145,8 @@ asio::awaitable<void> connection_pool::connect_or_share(purpose use, sharing rul
     }
 }
 
-/// The control connection comes and goes, so it is shared only where there is no main one.
+/// Returns an open connection that `use` can share, or null. The control connection closes when
+/// idle, so it is offered only if there is no main connection.
 connection_ptr connection_pool::find_host(purpose use) const {
     for (const purpose each : {purpose::replies, main_ ? purpose::main : purpose::control}) {
         const connection_ptr& host = slot_of(each).connection;
@@ -232,7 +239,7 @@ void connection_pool::on_event(pooled_connection& connection, const any_client_e
         connection.is_lost = true;
         connection.is_blocked = false;
         for (slot& each : slots_)
-            if (each.shares_until) // the refusal may have been the start of this outage
+            if (each.shares_until) // try to stop sharing: this outage may have caused the refusal
                 each.shares_until = clock::now();
     } else if (const auto* waiting = std::get_if<client_event::waiting>(&event)) {
         if (const error fault = to_error(waiting->why); is_login_refused(fault))
@@ -252,8 +259,9 @@ void connection_pool::watch_credentials() {
         });
 }
 
-/// Updating the secret to a token that the broker refuses would close the connection. So new
-/// credentials are first tested with a separate login.
+/// Sends changed credentials from --url-file to the open connections. The credentials are first
+/// tested with a separate login, because the broker closes a connection whose new secret it
+/// refuses.
 asio::awaitable<void> connection_pool::renew_credentials() {
     is_renewing_ = true;
     if (credentials_.start_trial(clock::now())) {
@@ -312,7 +320,8 @@ void connection_pool::watch_idle_time() {
         idle_timer_.ring_by(end, [this] { watch_idle_time(); });
 }
 
-/// Returns null unless the purpose has a connection of its own.
+/// Removes the purpose's own connection from the pool, and returns it. Returns null if the purpose
+/// has no connection, or only shares one.
 connection_ptr connection_pool::take(purpose use) {
     slot& own_slot = slot_of(use);
     if (own_slot.shares_until || !own_slot.connection)
@@ -326,7 +335,7 @@ connection_ptr connection_pool::take(purpose use) {
 }
 
 asio::awaitable<void> connection_pool::disconnect(purpose use) {
-    std::error_code ended; // an error means that it is closed already
+    std::error_code ended; // an error means that the connection is closed already
     const connection_ptr taken = take(use);
     if (taken && taken->plain)
         co_await taken->plain.close(asio::redirect_error(asio::use_awaitable, ended));

@@ -35,15 +35,16 @@ enum class sharing { allowed, never };
 /// Owns a process's connections to one broker, and knows the broker's limits.
 ///
 /// Each purpose gets a connection when it first needs one. If the broker refuses that connection,
-/// for whatever reason, the purpose shares one that is open. After the first refusal of a channel,
-/// optional channels are closed for good, and their users take turns on a control_channel. A new
-/// connection starts with the host that has accepted the last one, so that a silent host delays
-/// only the first.
+/// for whatever reason, the purpose shares an open connection. Once the broker has refused a
+/// channel, the channels that a tool can do without (the optional channels) are closed for good,
+/// and their requests take turns on a control_channel. A new connection first tries the host that
+/// accepted the latest login, so that an unresponsive host delays only the first connection.
 /// *Lifetimes*: it must outlive the run of the event loop; the reporter is borrowed.
 /// *Thread safety*: none; everything on the strand. *Errors*: throws taskwire::error.
 class connection_pool {
   public:
-    /// A queue with a leader answers well within this time, even on a busy broker.
+    /// The request timeout of all connections but `main` and `probe`. A queue with a leader answers
+    /// well within this time, even on a busy broker.
     static constexpr std::chrono::seconds answer_time_max{10};
 
     /// `url_file`: where to look for new credentials; may be "".
@@ -64,17 +65,18 @@ class connection_pool {
 
     /// Opens the connection for `main` or `replies`. The pool sets `options.connect`.
     asio::awaitable<client> open_client(purpose use, client_options options);
-    /// Opens the main connection for a command that ends if it is lost.
+    /// Opens the main connection without automatic reconnection.
     asio::awaitable<client> open_main();
-    /// Null until it has been opened.
+    /// The main connection; null until it has been opened.
     const client& main() const { return main_; }
-    /// Returns the connection for any other purpose, and connects if necessary.
+    /// Returns the connection for a purpose other than `main` and `replies`, and connects if
+    /// necessary.
     asio::awaitable<connection_ptr> connection_for(purpose use, sharing rule = sharing::allowed);
-    /// Reads the properties from the main connection if it is open, otherwise from the control
-    /// connection.
+    /// Reads the server properties from the main connection if it is open, otherwise from the
+    /// control connection.
     asio::awaitable<table> server_properties();
 
-    /// True if the purpose has been given the connection of another.
+    /// True if `use` shares the connection of another purpose.
     bool is_sharing(purpose use) const { return slot_of(use).shares_until.has_value(); }
     /// True if connection_for() would return this connection at once.
     bool is_current(purpose use, const connection_ptr& connection) const;
@@ -87,13 +89,13 @@ class connection_pool {
         slot_of(use).on_sharing = std::move(handler);
     }
 
-    /// From now on the control connection closes after some seconds without use, unless it
-    /// `is_needed`.
+    /// From now on the control connection closes after some seconds without use, unless `is_needed`
+    /// returns true.
     void close_when_idle(std::function<bool()> is_needed) { is_needed_ = std::move(is_needed); }
     /// Shortens the current idle period of the control connection, unless the connection is also
     /// used to publish.
     void close_soon();
-    /// Closes the purpose's own connection, until it is needed again.
+    /// Closes the purpose's own connection. The next use opens a new connection.
     asio::awaitable<void> disconnect(purpose use);
     /// Closes the purpose's own connection permanently, without waiting for the broker.
     void close(purpose use);
@@ -111,8 +113,8 @@ class connection_pool {
     bool is_short_of_channels() const { return short_since_.has_value(); }
     /// True if the optional channels have had time to close.
     bool has_made_room() const;
-    /// Releases the optional channels if `fault` is a lack of channels. Returns true if another try
-    /// may succeed, after await_closed_channels().
+    /// If `fault` means that no more channels can be opened, closes the optional channels. Returns
+    /// true if the caller should await_closed_channels() and then try again.
     bool make_room(const error& fault);
     /// Tests whether `count` more channels can be opened. The test uses a separate connection,
     /// because a refusal closes the connection.
@@ -138,7 +140,8 @@ class connection_pool {
 
     slot& slot_of(purpose use) { return slots_.at(static_cast<std::size_t>(use)); }
     const slot& slot_of(purpose use) const { return slots_.at(static_cast<std::size_t>(use)); }
-    /// In these three functions, `recovery` is null for a connection that does not recover.
+    /// In connect_or_share(), connect() and log_in(), `recovery` is null for a connection that does
+    /// not recover.
     asio::awaitable<void> connect_or_share(purpose use, sharing rule,
                                            const client_options* recovery);
     asio::awaitable<void> connect(purpose use, connection_ptr attempt,

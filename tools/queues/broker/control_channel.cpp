@@ -10,9 +10,9 @@ namespace taskwire::tools {
 
 namespace {
 
-/// Once a channel has published to a queue without a leader, the broker nacks its messages until
-/// the old leader's node is back. A full queue nacks too, so a channel is replaced only at this
-/// age.
+/// A channel that has received a nack is replaced once it is this old. After a publish to a queue
+/// without a leader, the broker nacks the channel's messages until the old leader's node is back.
+/// The minimum age avoids constant reopening when the nacks come from a full queue.
 /// Source: RabbitMQ 3.10.8, rabbit_fifo_client.erl, enqueue/3.
 constexpr std::chrono::seconds nacking_channel_age_max{5};
 
@@ -35,8 +35,8 @@ asio::awaitable<async_mutex::guard> control_channel::open_alone() {
     co_return turn;
 }
 
-/// Tries a second time after a failure other than a timeout: the connection may have been lost
-/// since its last use, or optional channels may have been closed.
+/// Opens the channel if necessary. Tries a second time after a failure other than a timeout: the
+/// connection may have been lost since its last use, or optional channels may have been closed.
 asio::awaitable<void> control_channel::open() {
     lacks_channel_ = false;
     for (bool is_first_try = true;; is_first_try = false) {
@@ -104,7 +104,8 @@ asio::awaitable<publish_outcome> control_channel::publish(std::string_view queue
     if (used_generation != generation_)
         co_return outcome;
     has_nacked_ = has_nacked_ || outcome.what() == publish_outcome::kind::nacked;
-    // The next channel opens only after the last confirm, which must not hold up other queues.
+    // Replace a nacking channel only when no confirm is pending. A new channel would have to wait
+    // for that confirm, and would delay the publishes to other queues.
     const bool may_be_stuck = has_nacked_ && !awaits_confirm() &&
                               std::chrono::steady_clock::now() > replaceable_at_ &&
                               !pool_.is_short_of_channels();

@@ -34,14 +34,16 @@ class control_channel {
     const connect_options& broker() const { return pool_.broker(); }
     const std::string& login() const { return pool_.user(use_); }
 
-    /// Only `confirmed` means that `queue` has the copy.
+    /// Publishes to `queue`, and waits for the outcome. Only the outcome `confirmed` guarantees
+    /// that the queue has the message.
     asio::awaitable<publish_outcome> publish(std::string_view queue, const message_copy& copy,
                                              std::string_view body);
     asio::awaitable<publish_outcome>
     publish(std::string_view queue, spec::basic::properties properties, std::string_view body);
 
-    /// These three functions publish many copies in order; make no request meanwhile. ready() waits
-    /// until a copy can be sent, `done` gets its outcome, and drain() awaits all outcomes.
+    /// ready(), this publish() and drain() send many messages in order; make no request meanwhile.
+    /// ready() waits until a message can be sent, publish() passes the message's outcome to `done`,
+    /// and drain() waits for all outcomes.
     asio::awaitable<void> ready();
     void publish(std::string_view queue, const spec::basic::properties& properties,
                  std::string_view body, std::function<void(const publish_outcome&)> done);
@@ -54,7 +56,7 @@ class control_channel {
             auto answer = co_await publisher_.request(method);
             co_return answer;
         } catch (...) {
-            publisher_ = {}; // its channel has closed
+            publisher_ = {}; // the failure has closed the channel
             throw;
         }
     }
@@ -65,21 +67,23 @@ class control_channel {
                              std::function<bool(const delivery&)> should_take);
     asio::awaitable<broker_version> version();
 
-    /// Deletes a queue that the tool can do without, and returns true, if there is one.
+    /// A callback for when the broker's queue limit is reached. It deletes a queue that the tool
+    /// can do without, and returns false if there is no such queue.
     using queue_reclaimer = std::function<asio::awaitable<bool>()>;
     void on_queue_limit(queue_reclaimer reclaim) { reclaim_ = std::move(reclaim); }
     const queue_reclaimer& reclaimer() const { return reclaim_; }
-    /// A side channel that exceeds a limit closes the connection, and the unconfirmed messages are
-    /// sent twice. After this call, a spare channel is opened before the first publish, to detect
-    /// such a limit early.
+    /// Call this if further channels will be opened on the connection. A spare channel is then
+    /// opened before the first publish, to detect a channel limit early. Exceeding the limit later
+    /// would close the connection, and unconfirmed messages would be sent twice.
     void expect_side_channels() { must_try_side_channel_ = true; }
 
     /// True if the broker has stopped reading from the connection: a memory or disk alarm.
     bool is_blocked() const { return pool_.is_blocked(use_); }
-    /// True while a copy awaits its confirm. Requests wait behind it.
+    /// True while a published message awaits its confirm. No request is sent until the confirm
+    /// arrives.
     bool awaits_confirm() const { return publishing_count_ > 0; }
     bool is_busy() const { return awaits_confirm() || turns_.is_locked(); }
-    /// True if the user may open no further channel.
+    /// True if the last attempt to open the channel failed at a channel limit.
     bool lacks_channel() const { return lacks_channel_; }
     /// Closes the channel until it is needed again.
     void release() { publisher_ = {}; }

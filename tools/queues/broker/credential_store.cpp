@@ -14,7 +14,8 @@ namespace taskwire::tools {
 
 namespace {
 
-/// The broker logs each refused login, and a directory service may lock the account.
+/// The backoff between logins that test new credentials. The broker logs each refused login, and a
+/// directory service may lock the account after too many.
 constexpr std::chrono::seconds trial_pause_min{2};
 constexpr std::chrono::seconds trial_pause_max = std::chrono::minutes{5};
 
@@ -49,7 +50,7 @@ void credential_store::reload() {
         found = connect_options::from_uri(read_url_file(path_, "--url-file"));
     } catch (const usage_error& mistake) {
         return log_.warning_once(fmt::format("{}; keeping the old credentials", mistake.what()));
-    } catch (const std::system_error&) { // its text could show a password that lacks its `@`
+    } catch (const std::system_error&) { // not logged: the text could show the password
         return log_.warning_once(
             fmt::format("{} no longer holds a valid URL; keeping the old credentials", path_));
     }

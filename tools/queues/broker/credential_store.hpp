@@ -11,21 +11,21 @@
 
 namespace taskwire::tools {
 
-/// The credentials for the next login. It reads --url-file again, and takes only the user and the
-/// password from it. The file can change before the broker does, or be half written, so the old
-/// credentials are kept until the new ones have logged in.
+/// Provides the credentials for the next login. It rereads --url-file, and takes only the user and
+/// the password from that file. The file can change before the broker does, or be half written, so
+/// the old credentials are kept until the new ones have logged in.
 /// *Lifetimes*: the reporter is borrowed. *Thread safety*: none.
 class credential_store {
   public:
     using time_point = std::chrono::steady_clock::time_point;
 
-    /// Anything but a regular file is ignored, because a pipe can be read only once.
+    /// `url_file` is ignored unless it is a regular file, because a pipe can be read only once.
     credential_store(const connect_options& first, std::string url_file, reporter& log);
 
     bool has_file() const { return !path_.empty(); }
     const proto::credentials& accepted() const { return accepted_; }
-    /// Returns the new credentials if there are any. After each refusal, it alternates between the
-    /// old and the new credentials.
+    /// Returns the credentials for the next login: the file's new credentials, if there are any.
+    /// After each refusal, the result alternates between the old and the new credentials.
     const proto::credentials& for_login();
     /// True if new credentials should be tried now. Then for_login() returns them.
     bool start_trial(time_point now);

@@ -12,7 +12,8 @@ namespace taskwire::tools {
 
 namespace {
 
-/// A text is of this kind if it starts with `start` and contains `part`.
+/// A broker error is of `kind` if it has `code`, and its text starts with `start` and contains
+/// `part`.
 struct known_text {
     reply_code code;
     std::string_view start;
@@ -50,7 +51,7 @@ bool contains(std::string_view text, std::string_view part) {
     return text.find(part) != std::string_view::npos;
 }
 
-/// "NOT_FOUND - no queue 'q'" -> "no queue 'q'": the code's name adds nothing.
+/// Strips the name of the reply code: "NOT_FOUND - no queue 'q'" -> "no queue 'q'".
 std::string_view without_code_name(std::string_view text) {
     const std::size_t dash = text.find(" - ");
     const bool is_name = dash != std::string_view::npos &&
@@ -59,8 +60,8 @@ std::string_view without_code_name(std::string_view text) {
     return is_name ? text.substr(dash + 3) : text;
 }
 
-/// The name between `before` and `after`: in "no queue 'it's mine' in vhost '/'". The name may
-/// contain quotes. If `after` is missing, the name ends at the last quote.
+/// Returns the name between `before` and `after`. The name may contain quotes, as in "no queue
+/// 'it's mine' in vhost '/'". If `after` is missing, the name ends at the last quote.
 std::string name_between(std::string_view text, std::string_view before,
                          std::string_view after = "' in vhost") {
     const std::size_t offset = text.find(before);
@@ -81,8 +82,9 @@ std::optional<std::uint64_t> number_after(std::string_view text, std::string_vie
     return value;
 }
 
-/// RabbitMQ 4 names the right: "write access to ...". For older versions, the right is inferred
-/// from the method and from what the tools do with exchanges and queues.
+/// Returns the permission that the user lacks. RabbitMQ 4 names it: "write access to ...". For
+/// older versions, it is inferred from the method and from what the tools do with exchanges and
+/// queues.
 std::string_view refused_right(std::string_view words, method_id method) {
     for (const std::string_view right : {"configure", "write", "read"})
         if (words.starts_with(right))

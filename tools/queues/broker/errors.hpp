@@ -9,8 +9,8 @@
 #include <string>
 #include <string_view>
 
-/// Classifies the broker's errors. No other file of the tools reads their texts. advice.hpp turns
-/// the errors into messages for users.
+/// Classifies the broker's errors. No other file of the tools parses the error texts. advice.hpp
+/// turns the errors into messages for users.
 namespace taskwire::tools {
 
 enum class refusal_kind {
@@ -36,7 +36,7 @@ enum class refusal_kind {
 /// The facts in an error's text. A member is empty if the text does not give it.
 struct refusal_details {
     refusal_kind kind = refusal_kind::unknown;
-    std::string words = {}; // the text without the name of its code
+    std::string words = {}; // the error's text without a prefix such as "NOT_FOUND - "
     /// The name of the queue or exchange. For no_permission, it is the whole resource, such as
     /// "queue 'q' in vhost '/'". For channel_limit, it is the node.
     std::string name = {};
@@ -52,7 +52,7 @@ error to_error(const close_reason& reason);
 /// True only if the broker says that there is no such queue or exchange.
 bool is_missing(const error& fault);
 /// True if the queue is unavailable, but may still exist. RabbitMQ reports a node that is down as
-/// "not found", too, so any "not found" with an unknown text counts.
+/// "not found", too, so any "not found" with an unknown text counts as unavailable.
 bool is_away(const error& fault);
 /// True if the broker has closed a channel, and not its connection. Source: AMQP 0-9-1, 1.4.
 bool is_channel_error(const error& fault);
@@ -62,13 +62,14 @@ proto::interruption interruption_of(const error& fault);
 /// True if the broker refused a channel because the user, the node or the connection has too many.
 bool is_channel_limit(const error& fault);
 bool is_queue_limit(const error& fault);
-/// True if other credentials could succeed.
+/// True if the broker refused the login or access to the vhost, so other credentials could succeed.
 bool is_login_refused(const error& fault);
 /// True if the error is about a queue other than `own_queue`. A basic.get on a queue without a
 /// leader closes the connection, which also fails the requests about other queues.
 bool names_another_queue(const error& fault, const std::string& own_queue);
 
-/// The size of a message that the broker refused as too large; nothing for any other `text`.
+/// Parses the message size from the broker's error about a message that is too large. Returns
+/// nothing if `text` is a different error.
 std::optional<std::uint64_t> refused_size(std::string_view text);
 /// True if the message itself was refused, so that another try would end the same way.
 bool is_message_refused(const publish_outcome& outcome);
@@ -82,14 +83,15 @@ queue_kind parse_queue_kind(std::string_view refusal);
 
 /// The first property in which a declaration differs from the existing queue.
 struct queue_difference {
-    std::string name;                      // of an argument, or "durable" or "auto_delete"
-    std::optional<std::string> value = {}; // the queue's; empty if it has no such argument
-    bool is_cut = false;                   // the text ends before the value
+    std::string name;                      // an argument's name, "durable" or "auto_delete"
+    std::optional<std::string> value = {}; // the existing queue's value, if it has the argument
+    bool is_cut = false;                   // the broker truncated its error before the value
 
     friend bool operator==(const queue_difference&, const queue_difference&) = default;
 };
 
-/// Returns nothing for any other text. Source: RabbitMQ, rabbit_misc.erl, equivalence_fail/4.
+/// Parses the broker's "inequivalent arg" error. Returns nothing if `refusal` is a different error.
+/// Source: RabbitMQ, rabbit_misc.erl, equivalence_fail/4.
 std::optional<queue_difference> parse_difference(std::string_view refusal);
 
 } // namespace taskwire::tools

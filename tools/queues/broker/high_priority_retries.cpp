@@ -16,8 +16,8 @@ bool is_lasting(const error& refusal) {
            refusal.code() == reply_code::precondition_failed || is_missing(refusal);
 }
 
-/// True if the queue exists as planned. If the user may not declare it, it only has to exist: an
-/// administrator may have declared it.
+/// True if the queue exists as planned. If the user may not declare the queue, any queue of that
+/// name is accepted, because an administrator may have declared it.
 template <class Connection>
 asio::awaitable<bool> find_or_declare(Connection& connection, planned_queue plan, bool may_create) {
     try {

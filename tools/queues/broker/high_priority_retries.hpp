@@ -15,9 +15,9 @@
 
 namespace taskwire::tools {
 
-/// Tracks which retry queues for high-priority tasks (see retry_priority) a work queue has. Without
-/// one, such tasks wait in the normal retry queue. That causes a warning, unless the broker's
-/// version needs no separate queue.
+/// Tracks which retry queues for high-priority tasks (see retry_priority) a work queue has. If such
+/// a queue cannot be used, high-priority tasks wait in the normal retry queue, and a warning is
+/// logged. There is no warning if the broker's version needs no separate queue.
 /// *Lifetimes*: it must outlive its coroutines; the reporter is borrowed.
 /// *Thread safety*: none; everything on the strand.
 class high_priority_retries {
@@ -25,7 +25,8 @@ class high_priority_retries {
     high_priority_retries(std::string queue, bool may_create, reporter& log)
         : queue_(std::move(queue)), may_create_(may_create), log_(log) {}
 
-    /// Finds or declares the retry queue for `time`, unless it is_prepared().
+    /// Finds or declares the high-priority retry queue for the delay `time`. Does nothing if
+    /// is_prepared(time).
     /// *Errors*: throws taskwire::error if the broker or the retry queue is unavailable.
     asio::awaitable<void> prepare(client connection, std::chrono::milliseconds time);
     asio::awaitable<void> prepare(control_channel& control, std::chrono::milliseconds time);

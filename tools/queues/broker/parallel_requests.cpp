@@ -11,10 +11,10 @@ namespace taskwire::tools {
 
 asio::awaitable<bool> request_in_parallel(control_channel& control, std::vector<std::string> queues,
                                           queue_request request) {
-    constexpr std::size_t channel_count_max = 8; // a user's limit also covers that user's workers
+    constexpr std::size_t channel_count_max = 8; // workers share the user's channel limit
     connection_pool& pool = control.pool();
     const auto may_overflow = [&pool](const std::string& name) {
-        constexpr std::size_t refusal_size_max = 160; // without the names
+        constexpr std::size_t refusal_size_max = 160; // bytes besides the queue and vhost names
         return refusal_may_overflow(name, pool.broker(), refusal_size_max);
     };
     if (queues.size() < 3 || pool.is_short_of_channels() || pool.is_sharing(purpose::control) ||

@@ -7,9 +7,9 @@
 #include <string>
 #include <vector>
 
-/// A refused request costs its channel and two round trips, so these functions spread many requests
-/// over several channels. This is only a shortcut: it stops at the first error or limit, and the
-/// caller makes the remaining requests in turn.
+/// These functions spread requests about many queues over several channels, because each refused
+/// request closes its channel and costs two round trips. They are only an optimization: they stop
+/// at the first error or limit, and the caller makes the remaining requests one by one.
 namespace taskwire::tools {
 
 /// A request for one queue. It fails by returning false or throwing taskwire::error.

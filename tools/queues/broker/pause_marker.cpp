@@ -26,7 +26,7 @@ asio::awaitable<void> write_pause(control_channel& control, std::string queue, b
         const spec::exchange::declare method{
             .exchange = marker, .type = "fanout", .durable = true, .internal = true};
         co_await control.request(method);
-    } else { // an exchange that has bindings is not ours
+    } else { // if_unused protects another application's exchange: a pause marker has no bindings
         const spec::exchange::delete_ method{.exchange = marker, .if_unused = true};
         co_await control.request(method);
     }

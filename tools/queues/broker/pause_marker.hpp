@@ -5,11 +5,11 @@
 
 #include <string>
 
-/// Whether a queue is paused, as the broker stores it; see pause_marker_of().
-/// *Errors*: these throw taskwire::error.
+/// Reads and writes the exchange that marks a queue as paused; see pause_marker_of().
+/// *Errors*: both functions throw taskwire::error.
 namespace taskwire::tools {
 
-/// If the queue is not paused, the broker logs the check as an error.
+/// True if `queue` is paused. For a queue that is not paused, the broker logs a "not found" error.
 asio::awaitable<bool> read_pause(side_channel channel, std::string queue);
 
 asio::awaitable<void> write_pause(control_channel& control, std::string queue, bool is_paused);

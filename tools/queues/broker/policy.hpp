@@ -13,14 +13,17 @@ namespace taskwire::tools {
 /// Escapes `text` for use in a regular expression.
 std::string quoted_for_pattern(std::string_view text);
 
-/// Matches `queue` and its other queues.
+/// A regular expression for `queue` and its failed, retry, lease, reply, schedule and shared-limit
+/// queues.
 std::string work_queue_pattern(const std::string& queue);
 
-/// The keys of the recommended policy. A broker refuses a key that it does not know.
+/// The definition of the recommended policy. It depends on `version`, because a broker refuses a
+/// key that it does not know.
 nlohmann::json safe_policy_definition(const broker_version& version);
 
-/// The command that sets a policy under which `queue` and its other queues lose no task. It
-/// replaces any other policy: RabbitMQ applies only the one with the highest priority.
+/// The rabbitmqctl command that sets a policy under which `queue` and its related queues lose no
+/// task. That policy overrides any other, because RabbitMQ applies only the policy with the highest
+/// priority.
 std::string safe_policy(const std::string& queue, const std::string& vhost,
                         const broker_version& version);
 

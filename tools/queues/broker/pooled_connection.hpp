@@ -13,7 +13,8 @@
 
 namespace taskwire::tools {
 
-/// A connection of a connection_pool, and what the pool knows about it. One of its handles is null.
+/// A connection of a connection_pool, and what the pool knows about it. Only one of `plain` and
+/// `recovering` is set.
 struct pooled_connection {
     connection plain = {};
     client recovering = {};
@@ -26,7 +27,8 @@ struct pooled_connection {
 
     bool is_open() const { return !is_lost && !(plain ? plain.reason() : recovering.reason()); }
     bool is_reconnecting() const { return is_lost && recovering && !recovering.reason(); }
-    /// A channel can learn of the connection's end before the connection reports it.
+    /// Call this if opening a channel has failed. Most such failures mark a plain connection as
+    /// lost, because a channel can fail before the connection itself reports the loss.
     void on_open_failed(const error& fault) {
         is_lost = is_lost || (plain && fault.code() != errc::channels_exhausted &&
                               fault.code() != errc::request_timed_out);
@@ -56,7 +58,7 @@ struct pooled_connection {
     void close() const { plain ? plain.close(asio::detached) : recovering.close(asio::detached); }
 };
 
-/// The connection counts as in use for as long as somebody outside the pool holds this.
+/// The pool does not close a connection as idle while code outside the pool holds a pointer to it.
 using connection_ptr = std::shared_ptr<pooled_connection>;
 
 struct pooled_channel {

@@ -12,11 +12,11 @@ namespace taskwire::tools {
 
 namespace {
 
-/// RabbitMQ compares about twenty arguments.
+/// Each declaration reveals one difference, and RabbitMQ compares about twenty arguments.
 constexpr int declaration_count_max = 30;
 
-/// The values to try for a property if the refusal does not show it. std::nullopt means that the
-/// queue lacks the property.
+/// The values to try for a property if the broker's error is cut off before the queue's value.
+/// std::nullopt means that the queue lacks the property.
 std::vector<std::optional<std::string>> likely_values(const std::string& name) {
     if (name == "x-queue-type")
         return {"classic", "quorum"};
@@ -39,7 +39,8 @@ class declaration {
                 .arguments = arguments_.view()};
     }
 
-    /// Returns false if no value is left to try.
+    /// Adopts the existing queue's value for the property that differs, or else the next likely
+    /// value. Returns false if no value is left to try.
     bool correct(const queue_difference& difference) {
         expires_ = expires_ || difference.name == "x-expires";
         if (!difference.is_cut) {
@@ -53,7 +54,8 @@ class declaration {
         return next < values.size();
     }
 
-    /// For a refusal without any text: tries a queue without arguments, of each type.
+    /// Call this if a refusal names no difference. Drops all arguments, and tries the next queue
+    /// type. Returns false if no type is left to try.
     bool simplify() {
         arguments_ = {};
         return correct({.name = "x-queue-type", .is_cut = true});
@@ -75,9 +77,9 @@ class declaration {
             (name == "durable" ? is_durable_ : is_auto_delete_) = value == "true";
             return;
         }
-        // A different dead-letter exchange means that another program has declared the queue.
-        // Leaving out our other arguments saves refusals, among them the longest, which has the
-        // queue's name twice.
+        // A different dead-letter exchange means that another program has declared the queue. Such
+        // a queue probably lacks taskwire's other arguments, too. Dropping them now avoids several
+        // refusals, including the longest, whose text has the queue's name twice.
         if (name == "x-dead-letter-exchange")
             arguments_.erase("x-dead-letter-routing-key")
                 .erase("x-dead-letter-strategy")
@@ -101,11 +103,12 @@ class declaration {
     table arguments_;
     bool is_durable_ = true;
     bool is_auto_delete_ = false;
-    bool expires_ = false; // also if the value is unknown
+    bool expires_ = false; // a refusal has named x-expires, with or without its value
     std::map<std::string, std::size_t> try_counts_;
 };
 
-/// The broker compares only the arguments that the queue's type supports.
+/// True if this difference proves that the queue is not a stream. The broker compares only the
+/// arguments that the queue's type supports.
 /// Source: RabbitMQ, rabbit_stream_queue.erl, capabilities/0.
 bool rules_out_stream(const queue_difference& difference) {
     return difference.name != "x-max-length-bytes" &&

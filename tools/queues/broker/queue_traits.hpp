@@ -20,9 +20,9 @@ struct queue_inspection {
 };
 
 /// Finds out the traits of an existing queue. AMQP cannot ask for them, but a declaration that
-/// differs from the queue is refused with the first difference. So this starts with `expected`, and
-/// if it `needs_all`, corrects it until the broker agrees. The broker logs each refusal as an
-/// error.
+/// differs from the queue is refused with the first difference. So this function first declares
+/// `expected`. With `needs_all`, it then corrects the declaration and repeats it until the broker
+/// accepts it. The broker logs each refusal as an error.
 ///
 /// `open_channel` provides the channel for each declaration; see refusal_may_overflow.
 /// *Errors*: throws taskwire::error if the queue is unavailable or the connection is lost.

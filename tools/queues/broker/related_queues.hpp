@@ -11,11 +11,12 @@
 namespace taskwire::tools {
 
 /// Common delays, which are tried to find the retry queues if the workers' --retry is unknown. The
-/// broker logs each question about a missing queue as an error, so there are not many.
-/// docs/operating.md lists them.
+/// list is short, because the broker logs an error for each queue that is missing.
+/// docs/operating.md lists the delays.
 std::vector<std::chrono::milliseconds> round_delays();
 
-/// The retry queues that `queue` can have for these delays, the default ones and delayed tasks.
+/// The names of all retry queues that `queue` can have: for `delays`, for the default retry delays,
+/// and for delayed tasks.
 std::vector<std::string> retry_queues_of(const std::string& queue,
                                          std::vector<std::chrono::milliseconds> delays,
                                          const broker_version& version);
@@ -23,7 +24,8 @@ std::vector<std::string> retry_queues_of(const std::string& queue,
 /// True for the name of a retry queue or a lease queue.
 bool is_timer_queue(std::string_view name);
 
-/// `mails` for the name of one of its retry, lease, failed or other queues; otherwise "".
+/// The work queue that a retry, lease, failed, schedule or roll-call queue belongs to:
+/// `mails.failed` -> `mails`. Returns "" for any other name.
 std::string owner_of(const std::string& name);
 
 } // namespace taskwire::tools

@@ -4,8 +4,9 @@
 
 namespace taskwire::tools {
 
-/// Declares the queue of plan_schedule_queue(). If another kind of queue has its name, this returns
-/// the difference; otherwise "". `Connection` is a client or a control channel.
+/// Declares the queue of plan_schedule_queue(). Returns "" on success. If a queue of that name
+/// exists with other arguments, returns the broker's text about the difference. `Connection` is a
+/// client or a control channel.
 /// *Lifetimes*: `connection` must outlive the coroutine. *Errors*: throws taskwire::error.
 template <class Connection>
 asio::awaitable<std::string> declare_schedule_queue(Connection& connection, std::string queue,

@@ -12,8 +12,9 @@ bool refusal_may_overflow(std::string_view name, const connect_options& broker,
            std::ranges::any_of(names, [](unsigned char each) { return each >= 0x80; });
 }
 
-/// `passive_name` is the name in a passive declare, or "". If the text of its refusal has
-/// overflowed (see refusal_may_overflow), this throws the "not found" that the broker meant.
+/// Throws `fault`. But if the broker has failed to encode its refusal of a passive declare (see
+/// refusal_may_overflow), throws the "not found" that the broker meant. `passive_name` is the queue
+/// or exchange of the passive declare, or "" for any other request.
 void side_channel::rethrow(const error& fault, std::string_view passive_name) const {
     constexpr std::string_view not_found_text = "NOT_FOUND - no exchange '' in vhost ''";
     if (fault.code() == reply_code::internal_error && !passive_name.empty() &&

@@ -14,15 +14,16 @@ namespace taskwire::tools {
 
 inline constexpr std::size_t refusal_text_size_max = 255;
 
-/// True if the broker may close the connection instead of refusing a request about `name`, with a
-/// text that has `other_size` bytes besides that name and the vhost. RabbitMQ 4 cuts the text at
-/// 255 characters instead of bytes, and then cannot encode it.
+/// True if the broker's error text about `name` may be too long to encode, in which case the broker
+/// closes the whole connection. RabbitMQ 4 cuts the text at 255 characters instead of bytes, so
+/// this affects only non-ASCII names. `other_size` is the size of the text without `name` and the
+/// vhost.
 /// Source: RabbitMQ, rabbit_binary_generator.erl, amqp_exception_explanation/2.
 bool refusal_may_overflow(std::string_view name, const connect_options& broker,
                           std::size_t other_size = refusal_text_size_max);
 
-/// A channel for questions about queues and exchanges: one of its own, which ends at the first
-/// refusal, or the shared control channel.
+/// Sends requests about queues and exchanges. It uses either a dedicated channel, which the first
+/// refusal closes, or the shared control channel.
 /// *Lifetimes*: copies share the channel; the control channel is borrowed.
 /// *Errors*: throws taskwire::error.
 class side_channel {
@@ -36,8 +37,8 @@ class side_channel {
     asio::awaitable<reply<spec::exchange::declare>> request(spec::exchange::declare method) const;
     asio::awaitable<reply<spec::queue::delete_>> request(spec::queue::delete_ method) const;
     /// Counts the ready messages with a basic.get, which goes through the leader's log. Without a
-    /// leader there is no answer, or the broker closes the connection with 541. A message that it
-    /// fetches is requeued, which counts as a failed delivery up to RabbitMQ 4.2.
+    /// leader there is no answer, or the broker closes the connection with 541. The fetched message
+    /// is requeued, which counts as a failed delivery up to RabbitMQ 4.2.
     asio::awaitable<std::uint32_t> count_by_leader(std::string queue) const;
     /// Publishes without reporting an outcome, so the message may get lost.
     asio::awaitable<void> publish(std::string_view queue, spec::basic::properties properties,

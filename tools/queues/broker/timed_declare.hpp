@@ -13,14 +13,15 @@
 
 namespace taskwire::tools {
 
-/// A queue.declare with a deadline that is shorter than the connection's.
+/// A queue.declare with a deadline that is shorter than the connection's request timeout.
 struct timed_declare {
     spec::queue::declare method;
     std::chrono::milliseconds time_max;
 };
 
-/// `Channel` is a channel or a publisher. The broker may still answer later, so drop the channel
-/// after a timeout. *Errors*: throws taskwire::error, at the deadline with errc::request_timed_out.
+/// Sends the declare, and waits at most `request.time_max` for the answer. `Channel` is a channel
+/// or a publisher. The broker may still answer later, so drop the channel after a timeout.
+/// *Errors*: throws taskwire::error, at the deadline with errc::request_timed_out.
 template <class Channel>
 asio::awaitable<reply<spec::queue::declare>> declare_in_time(Channel sender,
                                                              timed_declare request) {

@@ -38,7 +38,8 @@ message_copy copy_for_retry_queue(const delivery& task, std::string_view login) 
     return copy;
 }
 
-/// A copy that may be too large is sent alone, so that its second attempt keeps its place.
+/// A copy whose headers may exceed the frame size is sent while no other copy is in flight. If it
+/// has to be sent again with fewer headers, no later copy has overtaken it.
 asio::awaitable<void> publish_copy(control_channel& outlet, std::string_view queue,
                                    message_copy& copy, std::string_view body,
                                    std::function<void(const publish_outcome&)> on_outcome) {

@@ -21,28 +21,32 @@ inline constexpr broker_version forgives_returns{4, 3, 0};
 
 /// How a task that was read goes back to its queue. `login` is the user who publishes the copy.
 struct keeping_rules {
-    /// Null if all tasks are requeued.
+    /// Makes the copy that replaces a task in its queue. If null, all tasks are requeued instead.
     message_copy (*copy)(const delivery& task, std::string_view login) = nullptr;
-    /// True if a requeue is better for this task, where the broker does not count one; may be null.
+    /// Returns true if the task should rather be requeued, because a copy would alter it. Ignored
+    /// if the broker counts a requeue as a failed delivery. May be null.
     bool (*prefers_requeue)(const delivery& task, std::string_view login) = nullptr;
-    /// Tasks for which this is false are requeued, whatever happens to the others; may be null.
+    /// Returns false for a task that is to be requeued even if other tasks are copied. May be null.
     bool (*needs_copy)(const delivery& task) = nullptr;
-    /// True if workers may take tasks meanwhile. Those that poll do not show as consumers, so the
-    /// queue's length then proves nothing.
+    /// True if workers may take tasks during the pass. Polling workers do not show as consumers, so
+    /// the queue's length then cannot reveal whether the queue has dropped a copy.
     bool may_have_workers = false;
-    std::string safe_policy = {}; // the remedy for a queue that drops copies
+    std::string safe_policy = {}; // the command to suggest if the queue drops copies
 };
 
 /// The copy that replaces a task in the failed queue, and so resets the broker's delivery count. A
-/// task without an id is not given one, so that it keeps the name that `ls` has shown.
+/// task without a message id is not given one, so that `failed ls` keeps showing it under the same
+/// name.
 message_copy copy_to_keep(const delivery& task, std::string_view login);
 
 /// The copy that takes the task's place in a retry queue, and expires when the task would have.
-/// Only the head of a queue expires, so all of its tasks must be copied, in their order.
+/// Only the head of a queue expires, so the caller must copy all tasks of the retry queue, in
+/// order.
 message_copy copy_for_retry_queue(const delivery& task, std::string_view login);
 
-/// Publishes a copy with this run's mark (see run_marks), or without it if the headers would exceed
-/// the frame size. `on_outcome` is called by the end of the next control_channel::drain().
+/// Publishes `copy`. If its headers exceed the frame size, it is sent again without the
+/// task-seen-by header (see run_marks). `on_outcome` is called by the end of the next
+/// control_channel::drain().
 /// *Errors*: throws taskwire::error if the broker cannot be reached; `on_outcome` is then not
 /// called.
 asio::awaitable<void> publish_copy(control_channel& outlet, std::string_view queue,

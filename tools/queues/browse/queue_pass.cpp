@@ -77,24 +77,25 @@ asio::awaitable<pass_end> queue_pass::prepare() {
 void queue_pass::on_blocked(bool is_blocked, std::string_view reason) {
     alarm_reason_ = reason;
     probe_changed_.now();
-    if (!is_started_) // prepare() reports it
+    if (!is_started_) // prepare() reports an alarm at the start
         return;
     log_.warning(describe_blocked(is_blocked, reason));
     if (is_blocked)
         log_.warning_once("if this run ends before the alarm does, some tasks may be duplicated");
 }
 
-/// The broker sends connection.blocked only to a connection that publishes. When the alarm ends, it
-/// stores what was published, even if the connection has closed. So this probes with an unroutable
-/// message. The probe needs a body: the broker blocks after the content header, so an empty message
-/// is still routed, and its basic.return can overtake connection.blocked.
+/// Detects a memory or disk alarm by publishing a probe, because the broker sends
+/// connection.blocked only to a connection that publishes. The probe is unroutable, because the
+/// broker stores a blocked message when the alarm ends, even if the connection has closed. The
+/// probe needs a body: the broker blocks after the content header, so an empty message is still
+/// routed, and its basic.return can overtake connection.blocked.
 asio::awaitable<bool> queue_pass::has_alarm() {
     if (plan_.on_alarm == alarm_rule::ignore || reader_->seems_empty())
         co_return false;
     try {
         co_await copies_.ready();
     } catch (const error&) {
-        co_return false; // the first copy reports it
+        co_return false; // publishing the first copy will report the error
     }
     const auto is_returned = std::make_shared<bool>(false);
     is_probing_ = true;
@@ -106,7 +107,8 @@ asio::awaitable<bool> queue_pass::has_alarm() {
     while (is_probing_ && !copies_.is_blocked()) // until the confirm timeout at most
         co_await probe_changed_.wait();
     const bool is_blocked = copies_.is_blocked();
-    if (is_blocked || !*is_returned || plan_.outlet != &copies_) // the outlet needs a connection
+    // Unless `copies_` is the outlet, its connection is closed to leave room for the outlet's.
+    if (is_blocked || !*is_returned || plan_.outlet != &copies_)
         co_await copies_.disconnect();
     co_return is_blocked;
 }
@@ -115,7 +117,8 @@ std::string queue_pass::alarm() const {
     return fmt::format("the broker has a memory or disk alarm ({})", alarm_reason_);
 }
 
-/// A second signal kills the process, and the broker then requeues all unacknowledged tasks.
+/// Stops the pass at the first signal. A second signal kills the process, and the broker then
+/// requeues all unacknowledged tasks.
 void queue_pass::on_signal(int number) {
     signal_ = number;
     signals_.release();
@@ -167,13 +170,14 @@ asio::awaitable<std::optional<read_task>> queue_pass::next() {
     }
 }
 
-/// Returns true, and takes the task, if this run has read it before.
+/// If this pass has already read and republished the task, moves the task to the returner and
+/// returns true.
 bool queue_pass::take_repeat(read_task& task) {
     has_overlapped_ = has_overlapped_ || marks_.is_from_overlapping_run(task.message.headers());
     const run_marks::origin origin = marks_.origin_of(task.message.headers());
     if (origin == run_marks::origin::unseen)
         return false;
-    if (origin == run_marks::origin::recopied) { // two runs would chase each other's copies
+    if (origin == run_marks::origin::recopied) { // stop, or two passes would copy forever
         is_chased_ = true;
         reader_->stop();
     }
@@ -190,7 +194,7 @@ void queue_pass::show_progress() {
     }
 }
 
-/// Requeues what is still held.
+/// Waits for outstanding confirms, and requeues the tasks that are still unacknowledged.
 asio::awaitable<void> queue_pass::close() {
     co_await plan_.outlet->drain();
     co_await copies_.drain();

@@ -25,7 +25,7 @@ enum class alarm_rule {
     requeue,
 };
 
-/// What the user of a queue_pass wants. Of the functions, only `visit` is required.
+/// The options and callbacks of a queue_pass. Of the callbacks, only `visit` is required.
 struct pass_plan {
     std::string queue;
     keeping_rules keeping = {};
@@ -34,11 +34,13 @@ struct pass_plan {
     /// The borrowed channel for tasks that leave the queue. Null means queue_pass::copies().
     control_channel* outlet = nullptr;
 
-    /// Called when the tasks are counted, and none is read yet. False ends the pass.
+    /// Called after the tasks are counted and before any is read. Returning false ends the pass.
     std::function<asio::awaitable<bool>()> approve = {};
-    /// Gets each task once. The task must be acknowledged through reader() or kept, now or later.
+    /// Called once for each task. Now or later, the task must be acknowledged through
+    /// queue_pass::reader(), or put back with queue_pass::keep().
     std::function<asio::awaitable<void>(read_task)> visit = {};
-    /// Called when the reader holds too many unacknowledged tasks. It must settle visited ones.
+    /// Called when the reader holds too many unacknowledged tasks. The callback must settle tasks
+    /// that `visit` has received.
     std::function<asio::awaitable<void>()> make_room = {};
     /// Called after the last visit, to settle the remaining tasks.
     std::function<asio::awaitable<void>()> conclude = {};
@@ -46,38 +48,40 @@ struct pass_plan {
 
 enum class pass_end { read, no_such_queue, not_approved, alarm };
 
-/// One pass over the tasks that are in a queue at its start: what `failed`, `peek` and `move`
-/// share. A signal stops the reading, and a lost connection ends the pass.
+/// Reads once through the tasks that are in a queue when the pass starts. The commands `failed`,
+/// `peek` and `move` are built on this class. A signal stops the reading, and a lost connection
+/// ends the pass.
 /// *Lifetimes*: it must outlive its coroutines; the reporter is borrowed.
 /// *Thread safety*: none; everything on the strand.
 class queue_pass {
   public:
     queue_pass(connection_pool& pool, reporter& log);
 
-    /// Makes the pass. However that ends, the tasks that were not acknowledged are back in the
+    /// Makes the pass. However the pass ends, the tasks that were not acknowledged are back in the
     /// queue. *Errors*: throws taskwire::error, or the advice_error of a function of the plan.
     asio::awaitable<pass_end> run(client main_client, pass_plan plan);
 
-    // For the plan's functions, and for questions afterwards.
+    // The members below are for the plan's callbacks, and for reading the results after run().
 
     void keep(read_task task) { returner_->add(std::move(task)); }
-    /// The remaining tasks are read only if that keeps the order of the queue.
+    /// Stops the reading, unless the remaining tasks must be read and put back to keep the queue's
+    /// order.
     void skip_rest() { skips_rest_ = true; }
     queue_reader& reader() { return *reader_; }
-    /// How many kept tasks are now copies at the end of the queue.
+    /// How many tasks were put back as copies at the end of the queue.
     std::uint64_t replaced_count() const { return returner_ ? returner_->replaced_count() : 0; }
     bool may_have_duplicated() const { return returner_ && returner_->may_have_duplicated(); }
-    /// Describes the alarm of pass_end::alarm.
+    /// Describes the broker's alarm. Call this if run() has returned pass_end::alarm.
     std::string alarm() const;
     control_channel& copies() { return copies_; }
     const run_marks& marks() const { return marks_; }
     bool skips_rest() const { return skips_rest_; }
     /// True if the queue had another consumer at the start, or another pass has copied our copies.
     bool has_company() const { return reader_->has_company() || is_chased_; }
-    /// True if this pass has read a copy that another pass made meanwhile. Workers never cause
-    /// that.
+    /// True if this pass has read a copy that another pass published after this pass started.
+    /// Copies that workers publish do not count.
     bool has_overlapped() const { return has_overlapped_; }
-    /// True if the queue has nacked a copy, as a full one does.
+    /// True if the queue has nacked a copy, as a full queue does.
     bool was_copy_nacked() const { return returner_ && returner_->was_copy_nacked(); }
     /// The number of the signal that has stopped the pass, or 0.
     int signal() const { return signal_; }
@@ -97,7 +101,7 @@ class queue_pass {
     pass_plan plan_;
     std::unique_ptr<queue_reader> reader_;
     wake_up probe_changed_;
-    std::string alarm_reason_; // as the broker gives it
+    std::string alarm_reason_; // the reason in connection.blocked
     control_channel copies_;
     run_marks marks_;
     std::unique_ptr<returner> returner_;

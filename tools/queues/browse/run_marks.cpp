@@ -43,7 +43,8 @@ void run_marks::mark_kept(table& headers) const {
     prepend(headers, kept_, time_separator + std::to_string(ms_since_1970()));
 }
 
-/// This mark has no timestamp, because this run does not read the queue that the task goes to.
+/// Unlike mark_kept(), adds no timestamp. The timestamp reveals two passes over the same queue, and
+/// a retried task goes to a queue that this pass does not read.
 void run_marks::mark_retried(table& headers) const {
     prepend(headers, retried_, "");
 }

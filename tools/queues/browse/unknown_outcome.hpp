@@ -7,8 +7,9 @@
 
 namespace taskwire::tools {
 
-/// The advice for an error that has interrupted a change. Unless the broker has refused the change,
-/// it may have made it, or make it later. `doubt` says what may be the case now, and how to check.
+/// The advice for an error that has interrupted a change, such as a purge. Unless the broker has
+/// refused the request, the change may have happened, or may still happen. `doubt` tells the user
+/// what may be the case now, and how to check.
 inline advice advise_on_change(const error& fault, const advice_context& context,
                                const std::string& doubt) {
     advice cause = advise(fault, context);

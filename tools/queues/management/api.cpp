@@ -47,7 +47,7 @@ api_error status_error(const api_address& address, const http_response& response
         return error_at(address, fmt::format("user '{}' lacks the tag 'management'", user),
                         "rabbitmqctl set_user_tags " + shell_operands({user, "management"}),
                         exit_code::no_permission);
-    // RabbitMQ 4.3 answers for a forbidden vhost as for a missing one.
+    // RabbitMQ 4.3 answers 404 both for a forbidden vhost and for a missing vhost.
     if (response.status == HTTP_STATUS_NOT_FOUND && response.body.starts_with(R"({"error")"))
         return error_at(
             address,
@@ -78,8 +78,9 @@ bool is_deeper_than(const json& value, int depth) {
             }));
 }
 
-/// A proxy that decodes the path turns /api/policies/%2F into the list of all vhosts. That list
-/// could also lack our vhost, so it is refused and not filtered.
+/// Throws if the response has an entry of another vhost. That happens if a proxy decodes the path,
+/// which turns /api/policies/%2F into the list for all vhosts. Filtering would be unsafe, because
+/// such a list could also lack our vhost.
 void check_vhosts(const api_address& address, const json& document) {
     const std::string& vhost = address.connection.protocol.virtual_host;
     for (const json& entry : document.contains("items") ? document.at("items") : document)
@@ -92,7 +93,8 @@ void check_vhosts(const api_address& address, const json& document) {
                            exit_code::configuration);
 }
 
-/// Passes the JSON of a successful response to `read`, which may take its shape for granted.
+/// Passes the JSON of a successful response to `read`, which need not validate it: a JSON exception
+/// becomes an api_error.
 template <class Read>
 auto decode(const api_address& address, const http_response& response, Read read) {
     if (response.status != HTTP_STATUS_OK)
@@ -112,7 +114,7 @@ auto decode(const api_address& address, const http_response& response, Read read
     }
 }
 
-/// RabbitMQ writes some empty objects as [].
+/// Returns the object under `key`, or an empty object. RabbitMQ writes some empty objects as [].
 json object_in(const json& object, const char* key) {
     const json value = object.value(key, json());
     return value.empty() ? json::object_t() : value.get<json::object_t>();
@@ -152,7 +154,8 @@ std::string read_cluster_name(const json& overview) {
     return overview.at("cluster_name").get<std::string>();
 }
 
-/// In a cluster that was given no name, each node reports its own name, often with the domain.
+/// True if `cluster_name` is the name of a node in `vhosts`. In a cluster without a configured
+/// name, each node reports its own name as the cluster name, often with the domain appended.
 bool has_node(const json& vhosts, const std::string& cluster_name) {
     for (const json& vhost : vhosts) {
         const json nodes = object_in(vhost, "cluster_state");
@@ -209,7 +212,8 @@ asio::awaitable<std::optional<std::uint64_t>> api::queue_limit() {
     co_return decode(address_, response, read_queue_limit);
 }
 
-/// A reply queue has a random name, and the permissions that `topology` prints allow it.
+/// The temporary queue is named like a reply queue. The random name cannot exist on another broker,
+/// and the permissions that `topology` prints allow the user to declare it.
 asio::awaitable<bool> api::prove_identity(control_channel& control, std::string work_queue) {
     uuid_source ids;
     const planned_queue marker = plan_reply_queue(work_queue, ids.next());
@@ -240,8 +244,8 @@ api_error api::other_broker(const std::string& queue) const {
                     exit_code::configuration);
 }
 
-/// Checks that the API belongs to the broker's cluster. Staging and production have the same
-/// queues, but usually not the same cluster name.
+/// Checks that the API belongs to the broker's cluster. The check compares cluster names, which
+/// usually differ even between brokers with the same queues, such as staging and production.
 asio::awaitable<broker_version> api::identify() {
     if (version_)
         co_return *version_;
@@ -278,8 +282,9 @@ asio::awaitable<http_response> api::get(std::string path) {
     co_return response;
 }
 
-/// If the list changes between two pages, an item can slip from one to the other unseen. In that
-/// case, one request fetches the whole list.
+/// Fetches a list page by page. If the list changes between two requests, an item can move to
+/// another page and be missed. When the pages show such a change, the whole list is fetched again
+/// in one request.
 asio::awaitable<std::vector<queue_info>> api::list(std::string path, std::string prefix) {
     co_await identify();
     const std::string paged_path =
@@ -305,7 +310,7 @@ asio::awaitable<std::vector<queue_info>> api::list(std::string path, std::string
         result = decode(address_, response, read_queues);
         std::ranges::sort(result, {}, &queue_info::name);
     }
-    // The broker's filter ignores case, and applies only to pages.
+    // Filter again: the broker's name filter ignores case, and applies only to paged requests.
     std::erase_if(result, [&](const queue_info& each) { return !each.name.starts_with(prefix); });
     co_return result;
 }

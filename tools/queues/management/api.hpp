@@ -49,9 +49,10 @@ class api {
     asio::awaitable<policy_set> policies();
     /// The vhost's limit `max-queues`, if it has one.
     asio::awaitable<std::optional<std::uint64_t>> queue_limit();
-    /// Each request checks the cluster's name, but two clusters can have the same name. This
-    /// creates a temporary queue over AMQP, and throws unless the API lists it. Returns false if
-    /// the broker refuses that queue.
+    /// Proves that the API and the AMQP connection reach the same broker, which the usual check of
+    /// the cluster name cannot, because two clusters can have the same name. Creates a temporary
+    /// queue over AMQP, and throws unless the API lists that queue. Returns false if the broker
+    /// refuses to create the queue.
     asio::awaitable<bool> prove_identity(control_channel& control, std::string work_queue);
 
     /// Makes the requests that are under way fail at once.
@@ -66,8 +67,8 @@ class api {
 
     connection_pool& pool_;
     api_address address_;
-    std::string vhost_;                     // encoded for a path
-    std::optional<broker_version> version_; // once the broker is identified
+    std::string vhost_;                     // percent-encoded
+    std::optional<broker_version> version_; // set once identify() has succeeded
     std::vector<std::weak_ptr<http_request>> requests_;
 };
 

@@ -20,7 +20,8 @@ namespace {
     throw usage_error("--api-url: " + problem);
 }
 
-/// Apart from its scheme and path, the URL has the form of an AMQP URI.
+/// Parses --api-url with the AMQP URI parser, because only the scheme and the path differ. The path
+/// is returned in `path`.
 uri parse_url(std::string_view text, std::string& path) {
     if (!text.starts_with("http://") && !text.starts_with("https://"))
         refuse("it must start with http:// or https://, as in http://localhost:15672");

@@ -15,11 +15,11 @@ struct api_address {
     std::string path;           // what precedes "/api/" on that server; usually ""
     bool has_own_login = false;
 
-    /// For messages: without the credentials.
+    /// The URL without the credentials, for use in messages.
     std::string url() const;
 };
 
-/// Adds --api-url behind --url-file. Call it after add_shared_options().
+/// Adds --api-url after --url-file. Call this function after add_shared_options().
 void add_api_option(command_table& table, std::string& url);
 
 /// Returns nothing if `url` is empty. What the URL does not give comes from `broker`.

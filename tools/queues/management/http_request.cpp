@@ -44,7 +44,7 @@ http_request::http_request(const strand& executor, connect_options server,
     : strand_(executor), server_(std::move(server)), stream_(executor), finished_(executor) {
     const endpoint& address = server_.endpoints.front();
     std::string host = to_string(address);
-    if (address.port == (address.tls ? 443 : 80)) // some proxies compare the whole header
+    if (address.port == (address.tls ? 443 : 80)) // some proxies do not match "host:80"
         host.erase(host.rfind(':'));
     const proto::credentials& login = server_.protocol.credentials;
     request_ = fmt::format("GET {} HTTP/1.1\r\nHost: {}\r\nUser-Agent: taskwire\r\n"
@@ -104,7 +104,7 @@ void http_request::on_read(std::error_code fault, std::size_t size) {
     if (received_size_ > response_size_max)
         return finish({{}, fmt::format("the response exceeds {} MiB", response_size_max >> 20U)});
     const http_parser_settings callbacks = response_callbacks();
-    http_parser_execute(&parser_, &callbacks, buffer_.data(), size); // a size of 0 is the end
+    http_parser_execute(&parser_, &callbacks, buffer_.data(), size); // a size of 0 signals EOF
     if (response_.status != 0)
         return finish({});
     if (fault)
@@ -116,7 +116,7 @@ void http_request::on_read(std::error_code fault, std::size_t size) {
     read();
 }
 
-/// Only the first call counts.
+/// Ends the request, and wakes run(). Calls after the first do nothing.
 void http_request::finish(detail::diagnosis failure) {
     if (std::exchange(is_finished_, true))
         return;

@@ -31,7 +31,7 @@ class http_request : public std::enable_shared_from_this<http_request> {
 
     http_request(const strand& executor, connect_options server, const std::string& target);
 
-    /// Takes at most three times the connect timeout.
+    /// Sends the request, and returns the response. Gives up after three times the connect timeout.
     asio::awaitable<http_response> run();
     void cancel() { finish({{}, "the request was cancelled"}); }
 

@@ -14,7 +14,8 @@ namespace taskwire::tools::management {
 
 namespace {
 
-/// RabbitMQ skips a whole policy if one of its keys is for another type of queue.
+/// True if the policy can apply to a queue of this type. RabbitMQ skips a whole policy if one of
+/// its keys is for another type of queue.
 /// Source: capabilities/0 in rabbit_classic_queue.erl and rabbit_quorum_queue.erl.
 bool suits_type(const policy& candidate, const std::string& type, broker_version version) {
     const auto has_any = [&candidate](std::initializer_list<const char*> keys) {
@@ -25,7 +26,7 @@ bool suits_type(const policy& candidate, const std::string& type, broker_version
     if ((target != "all" && target != "queues" && target != type + "_queues") ||
         has_any({"max-age", "stream-max-segment-size-bytes", "initial-cluster-size"}))
         return false;
-    if (type == "quorum") // the other keys for mirroring need ha-mode
+    if (type == "quorum") // checking ha-mode covers all mirroring keys, which require it
         return !has_any({"ha-mode", "max-priority", "queue-mode", "queue-master-locator"});
     if (version < broker_version{4, 0, 0} && has_any({"queue-leader-locator"}))
         return false;
@@ -35,8 +36,10 @@ bool suits_type(const policy& candidate, const std::string& type, broker_version
     return !has_any({"delivery-limit", "dead-letter-strategy"});
 }
 
-/// The user policies, or the operator policies, that may be the matching one with the highest
-/// priority. A null entry means that possibly no policy matches.
+/// Returns the user policies (or, with `is_operator`, the operator policies) that may apply to
+/// `queue`. RabbitMQ applies only the matching policy with the highest priority, but a tie or a
+/// pattern that cannot be evaluated leaves several candidates. A null entry means that possibly no
+/// policy matches.
 std::vector<const policy*> candidates(const queue_info& queue, const policy_set& all,
                                       bool is_operator) {
     std::vector<const policy*> result;
@@ -56,8 +59,9 @@ std::vector<const policy*> candidates(const queue_info& queue, const policy_set&
     return result;
 }
 
-/// Whether a value replaces the one that is set, in the order user policy, operator policy,
-/// argument. Source: rabbit_policies.erl, merge_policy_value/3, and args_policy_lookup's callers.
+/// True if `next` replaces `current` as the value of `key`. Values are merged in this order: user
+/// policy, operator policy, queue argument. Source: rabbit_policies.erl, merge_policy_value/3, and
+/// args_policy_lookup's callers.
 bool overrides(const std::string& key, const setting& next, const setting& current, bool is_quorum,
                broker_version version) {
     if (next.source == nullptr && is_quorum &&
@@ -88,8 +92,9 @@ queue_settings merge_settings(const queue_info& queue, std::initializer_list<con
 }
 
 std::optional<std::regex> compile_pattern(const std::string& pattern) {
-    // What std::regex accepts, but reads differently from PCRE: most escaped letters, possessive
-    // quantifiers, a class that starts with ']', and '^' in a lookahead that is not at the start.
+    // Matches the syntax that std::regex accepts, but reads differently from PCRE: most escaped
+    // letters, possessive quantifiers, a class that starts with ']', and '^' in a lookahead that is
+    // not at the start.
     static const std::regex differences(
         R"(\\(?![dDsSwW])[A-Za-z0-9]|[*+?}]\+|\[\^?\]|[^^]\(\?[=!](\^|.*[^\[]\^))");
     constexpr std::size_t pattern_size_max = 2'000; // std::regex is recursive

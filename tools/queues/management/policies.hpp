@@ -10,8 +10,9 @@
 #include <string>
 #include <vector>
 
-/// Works out which policies RabbitMQ applies to a queue. The API reports that only after some
-/// seconds, not at all without the metrics collector, and never for a queue that is yet to be made.
+/// Works out which policies RabbitMQ applies to a queue. The management API's own answer is not
+/// enough: it lags by some seconds, needs the metrics collector, and covers only queues that
+/// already exist.
 namespace taskwire::tools::management {
 
 struct queue_info {
@@ -42,7 +43,7 @@ struct setting {
 };
 
 std::string spell_value(const std::string& key, const setting& entry);
-/// "policy 'plan' sets expires to 4w"
+/// Describes a setting and its source, such as "policy 'plan' sets expires to 4w".
 std::string describe_setting(const std::string& key, const setting& entry,
                              const std::string& queue);
 
@@ -53,7 +54,7 @@ struct queue_settings {
     bool is_quorum = false;
 
     bool has(const std::string& key, const std::string& value) const;
-    /// False if a length limit would drop the oldest messages instead.
+    /// True if the queue rejects new messages at its length limit, instead of dropping the oldest.
     bool rejects_when_full() const;
 };
 

@@ -10,7 +10,7 @@ namespace taskwire::tools::stats {
 
 /// Why the queue may have tasks that its status does not show; "" if the status shows all tasks.
 std::string why_uncertain(const queue_status& status);
-/// Why the queue's tasks will not start; "" if it has none, or if they will.
+/// Why the queue's tasks will not start; "" if the queue has no tasks, or if nothing stops them.
 std::string why_stalled(const queue_status& status);
 
 /// Decides from successive samples when the work of some queues is done.
@@ -35,8 +35,8 @@ class completion {
   private:
     static constexpr std::size_t streak_min = 3;
 
-    std::string fingerprint_; // of the last sample
-    std::size_t streak_ = 0;  // consecutive empty samples with that fingerprint
+    std::string fingerprint_; // the worker ids and counters of the last sample
+    std::size_t streak_ = 0;  // consecutive empty samples that match fingerprint_
 };
 
 } // namespace taskwire::tools::stats

@@ -31,7 +31,7 @@ void hidden_tasks::add(const queue_status& sample, time_point now) {
     for (const worker_report& each : sample.workers)
         workers.insert(each.id);
     if (!std::ranges::includes(workers, workers_))
-        believed_.reset(); // a worker has left with its counters
+        believed_.reset(); // a worker has left, so its counters are missing from the total
     workers_ = std::move(workers);
 
     const balance next{.total = *sample.ready + *sample.waiting + *sample.failed + *running +

@@ -12,22 +12,25 @@
 namespace taskwire::tools::stats {
 
 /// Counts the retries and delayed tasks that came due while their queue was full or unavailable.
-/// The broker shows them nowhere until it tries again.
+/// Such tasks are in no queue's count until the broker tries again to dead-letter them.
 ///
-/// AMQP does not show a length limit either. So a due task that is missing counts as hidden if its
-/// queue had a backlog or was unavailable. It stays hidden until it reappears, or until `time_max`
-/// after the backlog or outage has ended.
+/// AMQP does not show whether a queue is full. So a task that is due but in no count is assumed to
+/// be hidden if its queue had a backlog or was unavailable. The task counts as hidden until it
+/// reappears, or until `time_max` after the backlog or outage has ended.
 class hidden_tasks {
   public:
     using time_point = std::chrono::steady_clock::time_point;
-    /// A minute more than the default of dead_letter_worker_publisher_confirm_timeout.
+    /// The longest time that a task is expected to stay hidden: a minute more than the default of
+    /// dead_letter_worker_publisher_confirm_timeout.
     static constexpr std::chrono::minutes time_max{4};
 
-    /// `missing` tasks have come due, and have not been seen since.
+    /// Records that `missing` tasks have come due and have not been seen since. The count of hidden
+    /// tasks can grow only if the queue may have rejected them.
     void add(std::uint64_t missing, bool may_have_been_rejected, time_point now);
-    /// Derives the missing tasks from a queue's counts. The tasks of a queue, finished or not, add
-    /// up to a number that never shrinks, unless some are missing. The counts of a sample are read
-    /// one after another, so only a total that repeats is believed. Overdue tasks count as purged.
+    /// Derives the number of missing tasks from a sample. The total of a queue's tasks, finished or
+    /// not, shrinks only if tasks go missing. A total is trusted only if consecutive samples repeat
+    /// it, because the counts of one sample are read at different moments. Once is_overdue(), the
+    /// missing tasks are assumed to have been purged.
     void add(const queue_status& sample, time_point now);
 
     std::uint64_t size() const { return count_; }
@@ -49,7 +52,8 @@ class hidden_tasks {
     balance last_;
     std::size_t streak_ = 0; // consecutive samples with the balance last_
     std::optional<balance> believed_;
-    /// True if the queue had a backlog when the balance changed, since believed_ was last set.
+    /// True if, since believed_ was last set, a sample has shown both a new balance and ready
+    /// tasks.
     bool had_backlog_ = false;
     std::uint64_t count_ = 0;
     time_point hidden_until_;

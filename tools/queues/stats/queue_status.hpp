@@ -19,9 +19,9 @@ using queue_lengths = std::map<std::string, std::uint64_t>;
 
 enum class queue_state { available, missing, unavailable, forbidden };
 
-/// How much a status may cost the broker. A quorum queue whose leader is busy or missing reports
-/// zeros, and only basic.get tells the difference. But a basic.get can fetch a task that is just
-/// arriving.
+/// How thoroughly the counts of a status are verified. A quorum queue whose leader is busy or
+/// missing reports zeros, and only basic.get shows whether the queue is really empty. The drawback
+/// is that basic.get can fetch a task that is just arriving.
 enum class rigor {
     light,      // counts of zero are not verified
     usual,      // zeros are verified with basic.get, unless workers are active
@@ -34,29 +34,31 @@ enum class name_source {
     options, // the default delays and --retry
     round_delays,
     workers,
-    listing, // of the management API
+    listing, // the management API's list of queues
 };
 
-/// Whether all workers that take part in roll calls listen where the questions went.
+/// Whether a roll call can have reached all workers. Workers switch to a standby queue while the
+/// node of the roll-call queue is down, so some may not listen where the questions were sent.
 enum class roll_call_coverage {
     complete,
     moving,  // a node has just stopped or returned, and some workers may still be changing queues
     unknown, // a node does not answer, and some workers may not have noticed
 };
 
-/// A queue and its workers at one moment. All views of a queue are made from this.
+/// A queue and its workers at one moment. Every command that displays a queue's state uses this
+/// struct.
 struct queue_status {
     std::string queue;
     queue_state state = queue_state::available;
     std::optional<advice> problem = {}; // set unless the queue is available
 
     count ready = {};
-    count waiting = {}; // for a retry, a delay, or the end of a lost lease
+    count waiting = {}; // tasks that wait for a retry, a delay, or the end of a lost lease
     count failed = {};
     count consumers = {};
     std::optional<bool> is_paused = {};
-    queue_lengths retry_queues = {};  // only those that exist
-    queue_lengths failed_queues = {}; // only those that exist
+    queue_lengths retry_queues = {};  // only queues that exist
+    queue_lengths failed_queues = {}; // only queues that exist
     name_source names = name_source::workers;
 
     std::vector<worker_report> workers = {};
@@ -66,7 +68,7 @@ struct queue_status {
 
     std::string roll_call_queue = {};
     roll_call_coverage coverage = roll_call_coverage::complete;
-    std::optional<error> roll_call_refusal = {}; // why the questions could not be sent
+    std::optional<error> roll_call_refusal = {}; // why the roll call could not be sent
 
     void add_note(const std::string& text) {
         if (std::ranges::count(notes, text) == 0)
@@ -75,7 +77,8 @@ struct queue_status {
 
     /// True if no retry or lease queue can have been overlooked.
     bool is_complete() const { return names == name_source::listing; }
-    /// True if `waiting` may well be too low, because no worker has named its queues.
+    /// True if `waiting` may well be too low, because no worker has reported which retry and lease
+    /// queues it uses.
     bool is_lower_bound() const { return waiting && names < name_source::workers; }
     /// True if the queue is missing or forbidden, which waiting will probably not change.
     bool is_missing_or_forbidden() const {
@@ -88,7 +91,7 @@ struct queue_status {
             result += each.*field;
         return result;
     }
-    /// The consumers that no answer accounts for.
+    /// The number of consumers that do not belong to a worker that has answered the roll call.
     count other_consumers() const {
         const std::uint64_t known = sum(&worker_report::consumers);
         return consumers ? count(*consumers > known ? *consumers - known : 0) : std::nullopt;
@@ -96,7 +99,7 @@ struct queue_status {
     std::uint64_t unexplained_count() const {
         return other_consumers().value_or(0) + silent_workers.value_or(0);
     }
-    /// Like sum(), but unknown if a worker or consumer that has not answered may add to it.
+    /// Like sum(), but unknown if a worker or consumer that has not answered may add to the total.
     count total(std::uint64_t worker_report::* field) const {
         return other_consumers() == 0U && silent_workers == 0U ? count(sum(field)) : std::nullopt;
     }

@@ -8,8 +8,8 @@
 
 namespace taskwire::tools::stats {
 
-/// The queues and exchanges that the broker has reported as missing or forbidden. It logs each such
-/// answer as an error, so a question is repeated only after a sign of change, or after a long time.
+/// The queues and exchanges that the broker has reported as missing or forbidden. The broker logs
+/// each such answer as an error, so a request is repeated only after suspect(), or after `age_max`.
 class refusal_cache {
   public:
     using time_point = std::chrono::steady_clock::time_point;
@@ -20,8 +20,9 @@ class refusal_cache {
     void add(const std::string& name, const error& refusal, time_point now);
     /// Returns the cached refusal, or null if the broker should be asked.
     const error* find(const std::string& name, time_point now) const;
-    /// Notes a sign that the answer has changed. Each false sign doubles the time until the next
-    /// one takes effect. Returns false if there is no such entry.
+    /// Call this if the cached refusal may be out of date; the entry then expires early. Each time
+    /// that the broker repeats a suspected refusal, the backoff before the next early expiry
+    /// doubles. Returns false if `name` is not cached.
     bool suspect(const std::string& name);
     void erase(const std::string& name) { entries_.erase(name); }
     void clear() { entries_.clear(); }

@@ -40,7 +40,8 @@ asio::awaitable<roll_call_site> roll_call_locator::locate(std::string queue, rig
         if (standby.listener_count > 0U)
             co_return standby;
     }
-    // Without listeners on the standby queue, a silence may mean only that the broker is busy.
+    // Without listeners on the standby queue, a timeout may mean only that the broker is busy, so
+    // the usual queue gets a second try with a longer limit.
     const bool was_silent = is_silence(known.outage);
     std::chrono::milliseconds limit = first_limit_;
     while (true) {
@@ -94,9 +95,10 @@ asio::awaitable<roll_call_site> roll_call_locator::ask_standby_queue(std::string
     co_return site;
 }
 
-/// If the broker reports a queue as unavailable, it has cancelled all its consumers. But a queue
-/// that does not answer may be on a frozen node, and its consumers learn of that only after a
-/// minute.
+/// Judges whether all workers listen on the queue that the roll call uses. If the broker reports
+/// the roll-call queue as unavailable, it has cancelled that queue's consumers, so the workers
+/// switch promptly. But a queue that does not answer may be on a frozen node, and its consumers
+/// notice only after a minute.
 roll_call_coverage roll_call_locator::coverage_of(const std::string& queue) const {
     const record& known = records_.at(queue);
     if (is_silence(known.outage))

@@ -18,14 +18,15 @@ struct roll_call_site {
     roll_call_coverage coverage = roll_call_coverage::complete;
     bool is_standby = false;
 
-    /// False if no worker has used the roll call lately. An unavailable queue still exists.
+    /// True if the roll-call queue exists, which shows that a worker has used it lately.
+    /// `is_standby` means that the roll-call queue is unavailable, but exists.
     bool is_in_use() const { return is_standby || listener_count; }
 };
 
-/// Finds the queue of a roll call. That is QUEUE.roll-call, a classic queue on one node. While that
-/// node is down, the workers listen on the standby queue, and they leave it when the node is back.
-/// So the standby queue is asked only after the usual one has failed to answer, and from then on
-/// for as long as it has listeners.
+/// Finds the queue on which workers listen for roll calls. The usual queue is QUEUE.roll-call, a
+/// classic queue on one node. While that node is down, the workers listen on a standby queue
+/// instead. So the standby queue is checked only after the usual queue has failed to answer, and
+/// from then on for as long as the standby queue has listeners.
 /// *Lifetimes*: it must outlive its coroutines; the channel is borrowed.
 /// *Thread safety*: none; everything on the strand.
 class roll_call_locator {
@@ -51,8 +52,8 @@ class roll_call_locator {
         clock::time_point empty_until; // until then, assume no listener on the standby queue
     };
 
-    /// Both functions update the queue's record. The first returns nothing if the usual queue is
-    /// unavailable.
+    /// ask_usual_queue() and ask_standby_queue() count the listeners, and update `records_`.
+    /// ask_usual_queue() returns nothing if the usual queue is unavailable.
     asio::awaitable<std::optional<roll_call_site>> ask_usual_queue(std::string queue,
                                                                    std::chrono::milliseconds limit);
     asio::awaitable<roll_call_site> ask_standby_queue(std::string queue);

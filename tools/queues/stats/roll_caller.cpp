@@ -10,7 +10,8 @@ namespace {
 
 constexpr int round_count_max = 5;
 /// Roll calls pause this long after an alarm. The broker keeps a blocked connection even after the
-/// client has closed it, so a short-lived command must not get a second one blocked.
+/// client has closed it, so a short-lived command must avoid leaving a second blocked connection
+/// behind.
 constexpr std::chrono::seconds alarm_pause{10};
 
 bool is_complete(const roll_call& call) {

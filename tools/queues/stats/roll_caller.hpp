@@ -17,8 +17,8 @@ namespace taskwire::tools::stats {
 
 /// The roll call of one queue.
 struct roll_call {
-    std::string address;            // the queue from which its workers take questions
-    std::size_t listener_count = 0; // the consumers of that queue
+    std::string address;            // the queue from which the workers take questions
+    std::size_t listener_count = 0; // the number of consumers on `address`
     std::string question = make_question(std::nullopt);
     roll_call_coverage coverage = roll_call_coverage::complete;
 
@@ -39,9 +39,9 @@ class roll_caller {
     asio::awaitable<void> ask(std::span<roll_call> calls, std::chrono::milliseconds time_max);
     /// True if an alarm has blocked the last roll call.
     bool was_blocked() const { return was_blocked_; }
-    /// Closes the roll call's channel and its own connection until the next roll call.
+    /// Closes the channel, and the separate connection if there is one, until the next roll call.
     asio::awaitable<void> disconnect();
-    /// Closes the roll call's channel and its own connection permanently, without waiting.
+    /// Like disconnect(), but permanent, and does not wait for the broker.
     void close();
 
   private:

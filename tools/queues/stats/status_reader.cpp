@@ -16,7 +16,8 @@ namespace taskwire::tools::stats {
 namespace {
 
 constexpr std::chrono::milliseconds recount_pause{20};
-/// The broker logs an error for each check that finds no worker.
+/// How often to look for a missing roll-call queue, which the first worker creates. The broker logs
+/// an error for each check that finds no such queue.
 constexpr std::chrono::seconds first_worker_interval{9};
 constexpr std::chrono::seconds listing_interval{5};
 
@@ -84,13 +85,15 @@ asio::awaitable<std::vector<queue_status>> status_reader::read(std::vector<std::
         if (!each.problem || (options_.counts_leftovers && each.state == queue_state::missing))
             co_await count_other_tasks(each, effort);
     }
-    if (reads_all) // some may have been deleted since the listing
+    if (reads_all) // some queues may have been deleted since the listing
         std::erase_if(result,
                       [](const queue_status& each) { return each.state == queue_state::missing; });
     co_return result;
 }
 
-/// Workers create the failed queue and the retry queues as they need them, in the order of --retry.
+/// Records the queues that the workers report. Workers create the failed queue and the retry queues
+/// on demand, the latter in the order of --retry. So if their counters have changed, the next queue
+/// that was missing is checked again.
 void status_reader::learn_from(const queue_status& status) {
     history& known = histories_[status.queue];
     const std::uint64_t retried = status.sum(&worker_report::retried);
@@ -126,7 +129,8 @@ asio::awaitable<void> status_reader::update_listing() {
     listing_due_ = clock::now() + listing_interval;
 }
 
-/// Returns all work queues in the listing. If there are many, it reads their counts in parallel.
+/// Returns all work queues in the listing. If there are many queues to count, their counts are also
+/// read in parallel, and stored in `answers_`.
 asio::awaitable<std::vector<std::string>> status_reader::find_all_queues() {
     constexpr std::size_t many = 20;
     const std::vector<std::string> result = listing_.work_queues();
@@ -146,7 +150,7 @@ asio::awaitable<std::vector<std::string>> status_reader::find_all_queues() {
 /// Throws if the API does not list a queue that exists. The API then belongs to another broker, and
 /// its listing would hide all retry queues.
 asio::awaitable<void> status_reader::require_listed(std::string queue) {
-    if (listing_.lacks_queue(queue)) // it may be new
+    if (listing_.lacks_queue(queue)) // the queue may be newer than the listing
         co_await update_listing();
     if (api_ && listing_.lacks_queue(queue))
         throw api_->other_broker(queue);
@@ -157,7 +161,8 @@ asio::awaitable<void> status_reader::require_listed(std::string queue) {
 asio::awaitable<void> status_reader::read_pause_of(queue_status& status) {
     const std::string marker = pause_marker_of(status.queue);
     std::optional<error> refusal;
-    // Once workers have answered, the broker is asked, because the listing may be out of date.
+    // The listing may be out of date, so it is trusted only until workers have answered. After
+    // that, the pause marker is checked over AMQP.
     if (listing_.lacks_exchange(marker) && status.workers.empty()) {
         refusal.emplace(refusal_cache::not_found());
     } else if (const error* known = refusals_.find(marker, clock::now())) {
@@ -181,9 +186,10 @@ asio::awaitable<void> status_reader::read_pause_of(queue_status& status) {
         status.add_note("cannot check for a pause: " + advise_on(*refusal, status.queue).problem);
 }
 
-/// The broker's count of consumers and the workers' answers are taken at different moments.
-/// Meanwhile workers start and stop, and a quorum queue counts each fetched task as a consumer. So
-/// the roll call is repeated, and a new mismatch is reported only if it lasts.
+/// Runs the roll call, and repeats it briefly while a queue has more unexplained consumers or
+/// silent workers than at the last read. Such a mismatch is often transient: the consumer count and
+/// the answers are taken at different moments, workers start and stop in between, and a quorum
+/// queue counts each fetched task as a consumer.
 asio::awaitable<void> status_reader::find_workers(std::vector<queue_status*> queues, rigor effort) {
     queues = co_await call_roll(queues, effort);
     for (const queue_status* each : queues) // a new consumer may be the first worker
@@ -198,7 +204,8 @@ asio::awaitable<void> status_reader::find_workers(std::vector<queue_status*> que
     }
 }
 
-/// Returns the queues that should be asked again.
+/// Runs one roll call, and counts the ready tasks. Returns the queues whose roll call should be
+/// repeated.
 asio::awaitable<std::vector<queue_status*>>
 status_reader::call_roll(std::vector<queue_status*> queues, rigor effort) {
     std::vector<roll_call> calls;
@@ -271,7 +278,7 @@ void status_reader::add_answers(queue_status& status, roll_call call) {
         return;
     status.silent_workers.reset();
     status.add_note("cannot ask the workers: " + advise_on(*call.refusal, status.queue).problem);
-    if (is_forbidden && call.listener_count > 0) // otherwise prepare_roll_call() has added it
+    if (is_forbidden && call.listener_count > 0) // prepare_roll_call() caches other refusals
         refusals_.add(call.address, *call.refusal, clock::now());
 }
 

@@ -28,9 +28,9 @@ struct reader_options {
     bool follows_workers = false;
     /// Try the retry queues of round_delays() at every rigor.
     bool tries_round_delays = false;
-    /// Gets each status once its workers and ready tasks are known, and may change it. If it
-    /// returns false, the other queues are not counted: the broker logs an error for each one that
-    /// is missing.
+    /// Called with each status once its workers and ready tasks are known, and may change the
+    /// status. If the callback returns false, the retry, lease and failed queues are not counted,
+    /// which avoids an error in the broker's log for each missing queue.
     std::function<bool(queue_status&)> after_roll_call = {};
 };
 
@@ -42,21 +42,22 @@ class status_reader {
     /// *Errors*: throws usage_error if the URL of the API is invalid.
     status_reader(connection_pool& pool, reader_options options);
 
-    /// Without `queues`, it reads all that the API lists, with light rigor.
+    /// Reads the status of each queue. If `queues` is empty, reads all work queues that the
+    /// management API lists, with rigor::light.
     /// *Errors*: throws taskwire::error if the broker cannot be reached, and management::api_error.
     asio::awaitable<std::vector<queue_status>> read(std::vector<std::string> queues,
                                                     rigor effort = rigor::usual);
     /// Returns those of `queues` that may exist.
     asio::awaitable<std::set<std::string>> drop_missing(std::set<std::string> queues);
-    /// Forgets which queues and markers were missing.
+    /// Forgets which queues and pause markers were missing.
     void refresh() {
         refusals_.clear();
         listing_due_ = {};
     }
     bool was_blocked() const { return caller_.was_blocked(); }
-    /// Closes its connections until the next read.
+    /// Closes the reader's connections until the next read.
     asio::awaitable<void> rest();
-    /// Closes its connections permanently, without waiting for the broker.
+    /// Closes the reader's connections permanently, without waiting for the broker.
     void close();
 
     control_channel& connection() { return control_; }
@@ -95,10 +96,11 @@ class status_reader {
     asio::awaitable<void> count_ready_tasks(queue_status& status, rigor effort);
     asio::awaitable<void> count_other_tasks(queue_status& status, rigor effort);
     std::set<std::string> timer_queues_of(const queue_status& status, bool guesses);
-    /// Returns the total, and adds the queues that exist to `found`.
+    /// Returns the total of the ready tasks in `queues`, and adds the queues that exist to `found`.
     asio::awaitable<count> count_all(std::set<std::string> queues, bool needs_proof,
                                      queue_status& status, queue_lengths& found);
-    /// `needs_proof`: a zero counts only if the queue's leader confirms it.
+    /// Reads the counts of one queue. With `needs_proof`, a zero is accepted only if the queue's
+    /// leader confirms it.
     asio::awaitable<queue_answer> ask_for(std::string queue, bool needs_proof);
     /// Asks in parallel about the queues that may be missing, and keeps the answers for ask_for().
     asio::awaitable<void> ask_ahead(std::set<std::string> queues, bool needs_proof);

@@ -28,9 +28,9 @@ asio::awaitable<void> status_reader::count_ready_tasks(queue_status& status, rig
     status.state = queue_state::available;
     status.problem.reset();
     status.ready = status.consumers = std::nullopt;
-    refusals_.suspect(status.queue); // the user expects it to exist
+    refusals_.suspect(status.queue); // the work queue should exist, so check again soon
     if (!status.workers.empty() && histories_[status.queue].names < name_source::workers)
-        refusals_.erase(status.queue); // the first worker has created it
+        refusals_.erase(status.queue); // the first worker has created the queue
     const bool needs_proof =
         effort == rigor::usual ? !is_vouched_for(status) : effort != rigor::light;
     try {
@@ -52,7 +52,9 @@ asio::awaitable<void> status_reader::count_ready_tasks(queue_status& status, rig
     }
 }
 
-/// The lease of a running task is left out. A consumer that has not answered may own any lease.
+/// Returns the retry and lease queues whose tasks count as waiting. The lease queue of a running
+/// task is left out. If a worker or consumer has not answered, all lease queues are left out,
+/// because any of them may belong to a task that it is running.
 std::set<std::string> status_reader::timer_queues_of(const queue_status& status, bool guesses) {
     std::vector<std::chrono::milliseconds> delays = options_.retries.times;
     if (guesses)
@@ -73,7 +75,8 @@ std::set<std::string> status_reader::timer_queues_of(const queue_status& status,
 }
 
 asio::awaitable<void> status_reader::count_other_tasks(queue_status& status, rigor effort) {
-    // Tasks arrive in these queues all the time while somebody works.
+    // While workers are active, tasks keep arriving in the retry and failed queues, and basic.get
+    // could fetch one. So rigor::usual verifies zeros only if there is no worker or consumer.
     const bool is_quiet = status.consumers == 0U && status.workers.empty();
     const bool needs_proof = effort == rigor::usual ? is_quiet : effort != rigor::light;
     history& known = histories_[status.queue];
@@ -90,7 +93,9 @@ asio::awaitable<void> status_reader::count_other_tasks(queue_status& status, rig
     for (const auto& each : status.retry_queues)
         known.timer_queues.insert(each.first);
     if (guesses && status.waiting) {
-        // Only an exhaustive read asks again for the queues that the first guess has not found.
+        // Try the queues of round_delays() on later reads only if `has_guessed` is false. It
+        // becomes true after the very first guess, and after that only with an exhaustive read,
+        // because other reads do not ask again for queues that were missing.
         known.has_guessed =
             std::exchange(known.is_first_guess, false) || effort == rigor::exhaustive;
         known.names = std::max(known.names, name_source::round_delays);

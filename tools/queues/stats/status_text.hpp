@@ -31,10 +31,12 @@ std::vector<std::string> worker_lines(const std::vector<queue_status>& queues);
 /// Sentences about who has not answered, and why counts are unknown.
 std::vector<std::string> remarks_on(const queue_status& status);
 
-/// One line on what was not checked; "" unless a count is a lower bound for that reason.
+/// One line that names the retry and lease queues that were not checked; "" unless a count of
+/// waiting tasks is a lower bound.
 std::string describe_unchecked(const std::vector<queue_status>& queues);
 
-/// A warning about the tasks that a purge or a move cannot reach; "" if there are none.
+/// A warning about the tasks that workers or other consumers hold, which a purge or a move cannot
+/// reach; "" if there are none.
 std::string describe_held_tasks(const queue_status& status);
 
 std::string render_text(const std::vector<queue_status>& queues);
@@ -42,7 +44,7 @@ std::string render_text(const std::vector<queue_status>& queues);
 /// The status as one line of JSON.
 std::string render_json(const queue_status& status);
 
-/// "1 task", "2 tasks"
+/// Formats a number with its noun: "1 task", "2 tasks".
 std::string count_of(std::uint64_t number, std::string_view noun);
 
 } // namespace taskwire::tools::stats

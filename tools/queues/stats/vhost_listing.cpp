@@ -10,8 +10,8 @@ namespace taskwire::tools::stats {
 
 namespace {
 
-/// Like owner_of(), but another application may have a queue `mails.retry.3`, too. A retry or lease
-/// queue is ours only if it dead-letters to `mails`.
+/// Like owner_of(), but a retry or lease queue such as `mails.retry.3` belongs to `mails` only if
+/// it dead-letters to `mails`. Another application may use such a name, too.
 std::string listed_owner_of(const management::queue_info& queue) {
     const std::string owner = owner_of(queue.name);
     const auto target = queue.arguments.find("x-dead-letter-routing-key");

@@ -25,7 +25,8 @@ class vhost_listing {
     }
     /// The retry and lease queues of `queue`.
     std::set<std::string> timer_queues_of(const std::string& queue) const;
-    /// The queues that are not part of another queue, a shared limit, or a client's connection.
+    /// All listed queues except exclusive queues, reply queues, the queues of shared limits, and
+    /// the related queues (retry, failed and so on) of another listed queue.
     std::vector<std::string> work_queues() const;
 
   private:

@@ -26,7 +26,7 @@ void ack_receipts::on_settled(const scheduling::origin& origin, const consumer& 
     used_channel& used =
         channels_.try_emplace(channel_id.epoch, used_channel{origin}).first->second;
     used.count += count;
-    if (requeues || used.may_hold_back) // a channel that closes requeues, too
+    if (requeues || used.may_hold_back) // a lost nack is harmless: closing also requeues
         return;
     const queue_traits& traits = queues_[origin.queue].traits;
     used.may_hold_back = traits.may_be_quorum() && used.count - used.barrier_count >
@@ -44,12 +44,12 @@ void ack_receipts::on_barrier(const scheduling::origin& origin) {
             continue;
         used.barrier_count = used.count;
         used.may_hold_back = false;
-        ask_early(epoch); // cancel-ok precedes the commit, so a round trip is still due
+        ask_early(epoch); // cancel-ok precedes the queue's commit, so a receipt is still due
     }
 }
 
-/// Asks for a receipt before the exit. A drain can take hours, and if the connection were lost
-/// meanwhile, the acknowledgements would be in doubt.
+/// Asks for the channel's receipt now, instead of at the worker's exit. A drain can take hours, and
+/// if the connection were lost meanwhile, the acknowledgements would be in doubt.
 void ack_receipts::ask_early(std::uint64_t epoch) {
     used_channel& used = channels_.at(epoch);
     if (!used.source || used.may_hold_back || tasks_.is_idle() ||
@@ -102,7 +102,8 @@ asio::awaitable<bool> ack_receipts::collect(const delivery_sink& sink) {
     co_return !is_in_doubt_;
 }
 
-/// basic.get is the last resort, because the task that it may bring has to be handed back.
+/// Returns true once the broker is known to have the channel's acknowledgements. A basic.get is the
+/// last resort for that, because it may fetch a task that then has to be handed back.
 asio::awaitable<bool> ack_receipts::ask(used_channel used, const delivery_sink& sink) {
     try {
         co_await used.source.request(round_trip);
@@ -117,12 +118,14 @@ asio::awaitable<bool> ack_receipts::ask(used_channel used, const delivery_sink& 
             sink.put({.queue = used.origin.queue}, used.source, std::move(answer.message));
         co_return true;
     } catch (const error& fault) {
-        // A queue with a single active consumer refuses basic.get, but only after the commit.
+        // A queue with a single active consumer refuses basic.get, but only after it has committed
+        // the acknowledgements, so the refusal also counts as a receipt.
         co_return fault.code() == reply_code::resource_locked || is_missing(fault);
     }
 }
 
-/// A quorum queue counts a cancelled consumer until all of its settlements are committed.
+/// Returns true if the queue's consumer count drops to zero in time. That proves a commit: a quorum
+/// queue counts a cancelled consumer until all of its settlements are committed.
 asio::awaitable<bool> ack_receipts::await_no_consumer(std::size_t queue) {
     if (pool_.is_short_of_channels())
         co_return false;
@@ -132,7 +135,7 @@ asio::awaitable<bool> ack_receipts::await_no_consumer(std::size_t queue) {
         for (wake_up pause(pool_.executor()); std::chrono::steady_clock::now() < end;) {
             const queue_counts counts = co_await read_queue_counts(channel, queues_[queue].name);
             if (counts.ready == 0 || counts.consumers == 0)
-                co_return counts.ready > 0; // a busy leader reports two zeros
+                co_return counts.ready > 0; // two zeros may only mean that the leader is busy
             co_await pause.wait_for(consumer_check_pause);
         }
     } catch (const error&) {

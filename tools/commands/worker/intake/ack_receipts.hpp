@@ -9,9 +9,11 @@
 
 namespace taskwire::tools::worker {
 
-/// Makes sure that the broker has the last acknowledgements of each channel. A channel that could
-/// lose some by closing (see proto::pending_settlements) stays open until its next barrier, which
-/// is a cancel or a fetch. At the worker's exit, collect() asks the broker about the rest.
+/// Makes sure that the broker has the last acknowledgements of each channel. The proof, called a
+/// receipt, is the answer to a later request on the same channel. A channel that could lose
+/// acknowledgements by closing (see proto::pending_settlements) stays open until its next barrier:
+/// a cancel or a fetch, which makes the broker wait for the queue's commit. At the worker's exit,
+/// collect() asks for the receipts that are still due.
 /// *Lifetimes*: it must outlive its coroutines; what it gets by reference is borrowed.
 /// *Thread safety*: none; everything on the strand.
 class ack_receipts {
@@ -28,14 +30,15 @@ class ack_receipts {
     void on_disconnected();
 
     bool is_any_due() const;
-    /// Returns false if an acknowledgement may be lost. It can put a task into the sink.
+    /// Asks for all receipts that are due, and returns false if an acknowledgement may be lost.
+    /// Asking can fetch a task, which goes to `sink`.
     asio::awaitable<bool> collect(const delivery_sink& sink);
 
   private:
     struct used_channel {
         scheduling::origin origin;
-        std::size_t count = 0;         // of settlements
-        std::size_t barrier_count = 0; // of the settlements before the last barrier
+        std::size_t count = 0;         // settlements sent on the channel
+        std::size_t barrier_count = 0; // the value of `count` at the last barrier
         bool may_hold_back = false;
         consumer source = {}; // set if a receipt is due
         bool is_asking = false;
@@ -48,7 +51,7 @@ class ack_receipts {
     connections& pool_;
     const work_queues& queues_;
     const scheduling::scheduler& tasks_;
-    std::map<std::uint64_t, used_channel> channels_; // by epoch
+    std::map<std::uint64_t, used_channel> channels_; // by channel_id::epoch
     std::size_t awaited_count_ = 0;
     bool is_in_doubt_ = false;
 };

@@ -31,8 +31,8 @@ bool ack_sender::has_urgent() const {
                                [](const settlement& each) { return each.request.reports_sent; });
 }
 
-/// One acknowledgement covers all earlier deliveries of its channel, unless one of them must stay
-/// unacknowledged.
+/// Sends one acknowledgement for all pending deliveries of a channel, unless an earlier delivery on
+/// that channel must stay unacknowledged.
 void ack_sender::flush() {
     const auto number_of = [](const settlement& each) { return each.request.delivery; };
     while (!pending_.empty()) {
@@ -85,7 +85,8 @@ void ack_sender::send(const settlement& last, bool is_multiple, std::size_t hold
         return receipts_.on_settled(last.origin, *from, last.id.channel, holder_count,
                                     last.request.requeues);
     }
-    // The channel of a probe has only one task, and closes with the control connection.
+    // Only a probe delivers on a plain channel. That channel has just one task, and closes with the
+    // control connection, so ack_receipts does not track it.
     const auto& probe_channel = std::get<channel>(last.source);
     if (last.request.requeues)
         probe_channel.send(spec::basic::nack{last.id.delivery_tag, false, true}, on_sent);

@@ -15,7 +15,7 @@ namespace taskwire::tools::worker {
 /// *Thread safety*: none; everything on the strand.
 class ack_sender {
   public:
-    /// See action::settle.
+    /// Called for the requests that set action::settle::reports_sent or reports_received.
     struct handlers {
         std::function<void(scheduling::delivery_number, settle_result)> on_sent;
         std::function<void(scheduling::delivery_number, bool is_certain)> on_received;
@@ -41,10 +41,13 @@ class ack_sender {
         scheduling::origin origin;
         delivery_source source;
         delivery_id id;
-        std::uint64_t holder = 0; // a quorum queue settles each consumer and basic.get separately
+        /// Identifies the consumer or basic.get that took the delivery. A quorum queue needs a
+        /// separate settlement for each holder.
+        std::uint64_t holder = 0;
     };
 
-    /// Settles `last`, and with it the earlier deliveries in `covered`, which includes `last`.
+    /// Settles `last`, and with `is_multiple` also the earlier deliveries of its channel. `covered`
+    /// lists the requests whose outcome may have to be reported.
     void send(const settlement& last, bool is_multiple, std::size_t holder_count,
               const std::vector<scheduling::action::settle>& covered);
 

@@ -23,7 +23,8 @@ std::optional<std::string> cancellations::cancel_run::select(const delivery& tas
     return names.matches(task) ? std::optional(task_id_of(task)) : std::nullopt;
 }
 
-/// An answer can be lost, so a task is reported until a request acknowledges it.
+/// Adds the found tasks to the answer `out`. An answer can be lost, so each task is reported again
+/// until `received_count` shows that `taskwire cancel` has received it.
 void cancellations::cancel_run::report(std::uint64_t received_count, cancel_progress& out) {
     for (; reported_count < received_count && !unreported.empty(); ++reported_count)
         unreported.pop_front();

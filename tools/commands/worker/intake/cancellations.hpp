@@ -12,8 +12,8 @@
 
 namespace taskwire::tools::worker {
 
-/// The selections that runs of `taskwire cancel` have sent for one queue, and the tasks that they
-/// have found in this worker. A selection expires unless its run renews it. It has no I/O.
+/// The task selections that `taskwire cancel` commands have sent for one queue, and the matching
+/// tasks in this worker. A selection expires unless its command renews it. The class does no I/O.
 class cancellations {
   public:
     struct response {
@@ -41,7 +41,7 @@ class cancellations {
         bool is_cancelling = false;
 
         void add_part(task_selection part);
-        /// The id under which the task is selected, if it is.
+        /// Returns the id under which the task is selected, or nothing if the task does not match.
         std::optional<std::string> select(const delivery& task, const std::string& id) const;
         void report(std::uint64_t received_count, cancel_progress& out);
     };
@@ -49,7 +49,7 @@ class cancellations {
     void expire(scheduling::time_point now);
     bool has_room() const;
 
-    std::map<std::string, cancel_run> runs_; // by their ids
+    std::map<std::string, cancel_run> runs_; // by cancel_request::id
 };
 
 } // namespace taskwire::tools::worker

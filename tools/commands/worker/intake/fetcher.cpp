@@ -14,9 +14,11 @@ namespace taskwire::tools::worker {
 
 namespace {
 
-/// A consumer that gets nothing for this long may have lost its tasks to other workers.
+/// After this long without a delivery, the fetcher checks whether the queue is empty: other workers
+/// may have taken the tasks.
 constexpr std::chrono::milliseconds silence_max{100};
-/// If the queue is not empty after this many checks, it serves only other consumers.
+/// If the queue is still not empty after this many checks, its tasks are going to other consumers,
+/// and the fetch ends.
 constexpr int silence_check_count_max = 10;
 
 } // namespace
@@ -71,7 +73,8 @@ asio::awaitable<bool> fetcher::prepare_consumer() {
     co_return true;
 }
 
-/// A channel that is replaced stays open until its deliveries are settled.
+/// Returns the channel for polls and fetches, and opens a new one if necessary. A replaced channel
+/// stays open until its deliveries are settled.
 asio::awaitable<consumer> fetcher::usual_channel() {
     if (!channel_ || channel_.reason()) {
         forget_closed_channel();
@@ -85,8 +88,10 @@ asio::awaitable<consumer> fetcher::usual_channel() {
     co_return channel_;
 }
 
-/// A probe is skipped while the control connection is blocked or awaits a confirm. If the broker
-/// refuses the control connection, the probe uses the main one, but only while no task is running.
+/// Sends a basic.get on the control connection, because a queue without a leader can make the
+/// broker close the connection. The probe is skipped while the control connection is blocked or
+/// awaits a confirm. If the broker refuses the control connection, the probe uses the main
+/// connection, but only while no task is running.
 asio::awaitable<std::optional<std::uint32_t>> fetcher::probe() {
     if (pool_.control().is_blocked() || pool_.control().awaits_confirm())
         co_return std::nullopt;
@@ -119,7 +124,8 @@ asio::awaitable<std::uint32_t> fetcher::get(Channel source, scheduling::origin o
 }
 
 asio::awaitable<void> fetcher::consume(std::size_t count) {
-    // A refusal of the arguments would close the channel, and requeue its tasks.
+    // Try the consumer arguments on a new channel if the current one holds tasks. A refusal would
+    // close the channel, and requeue those tasks.
     const bool has_arguments = !queue_.consumer_arguments.empty();
     if (has_arguments && !has_consumed_ && deliveries_.unsettled_count(origin_) > 0)
         channel_ = {};
@@ -138,8 +144,8 @@ asio::awaitable<void> fetcher::consume(std::size_t count) {
     co_await receive(source, origin, count);
 }
 
-/// The consumer pauses by itself after `count` tasks. If fewer come, it is paused once no delivery
-/// can be on its way; see is_empty_for.
+/// The consumer pauses by itself after `count` tasks. If fewer tasks come, this function pauses the
+/// consumer once no delivery can be in transit; see is_empty_for.
 asio::awaitable<void> fetcher::receive(consumer source, scheduling::origin origin,
                                        std::size_t count) {
     int check_count = 0;
@@ -151,7 +157,7 @@ asio::awaitable<void> fetcher::receive(consumer source, scheduling::origin origi
         const auto wait = is_paused || empty_count > 0 ? std::chrono::milliseconds{0} : silence_max;
         std::optional<delivery> next = co_await source.next_within(wait);
         if (next) {
-            if (++received == 1 && count > 1) // an acknowledgement would give new credit
+            if (++received == 1 && count > 1) // an ack would let the broker exceed `count`
                 acks_.hold(origin);
             check_count = empty_count = 0;
             sink_.put(origin, source, *std::move(next));
@@ -184,7 +190,7 @@ void fetcher::forget_closed_channel() const {
 asio::awaitable<void> fetcher::close() {
     is_closed_ = true;
     if (const consumer last = std::exchange(channel_, {})) {
-        std::error_code closed; // an error means that it is closed already
+        std::error_code closed; // an error means that the channel is closed already
         co_await last.close(asio::redirect_error(asio::use_awaitable, closed));
     }
 }

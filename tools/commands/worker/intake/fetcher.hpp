@@ -16,9 +16,9 @@
 
 namespace taskwire::tools::worker {
 
-/// Executes the scheduler's polls and fetches for one queue. They share one channel, so a request
-/// that hangs or is refused affects no other queue. The channel is that of a consumer, which is
-/// paused except during a fetch that needs it.
+/// Executes the scheduler's polls and fetches for one queue. Each queue has its own channel for
+/// these requests, so a request that hangs or is refused affects no other queue. The channel
+/// belongs to a consumer, which is paused except during a fetch that uses the consumer.
 /// *Lifetimes*: it must outlive its coroutines; what it gets by reference is borrowed.
 /// *Thread safety*: none; everything on the strand.
 class fetcher {
@@ -37,12 +37,13 @@ class fetcher {
 
     /// Returns the queue's counts, or nothing if the request has failed.
     asio::awaitable<std::optional<queue_counts>> poll();
-    /// Returns how many tasks are left in the queue, if the broker has said so.
+    /// Returns how many tasks are left in the queue, or nothing if the broker has reported no
+    /// count.
     asio::awaitable<std::optional<std::uint32_t>> fetch(scheduling::action::fetch request);
-    /// Probes a queue that may have no leader, and returns false if that fails. Also releases the
-    /// fetcher's channel, which is not needed while the queue has a consumer.
+    /// Probes a queue that may have no leader, and returns false if the probe fails. Also releases
+    /// the fetcher's channel, which is not needed while the queue has a consumer.
     asio::awaitable<bool> prepare_consumer();
-    /// Closes the channel, after all acknowledgements. Ignores errors.
+    /// Closes the channel. Call it after the last acknowledgement. Ignores errors.
     asio::awaitable<void> close();
 
   private:
@@ -65,7 +66,7 @@ class fetcher {
     ack_sender& acks_;
     std::function<void(const error&)> on_failed_;
     consumer channel_;
-    scheduling::origin origin_; // of channel_
+    scheduling::origin origin_; // identifies channel_ to the scheduler
     std::uint64_t channel_count_ = 0;
     bool has_consumed_ = false;
     bool is_closed_ = false;

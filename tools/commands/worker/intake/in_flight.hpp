@@ -20,15 +20,15 @@ using delivery_source = std::variant<std::monostate, consumer, channel>;
 struct held_delivery {
     scheduling::delivery_number number = 0;
     scheduling::origin from;
-    delivery_source source; // empty once it is settled
+    delivery_source source; // empty once the delivery is settled
     std::shared_ptr<const delivery> message;
     std::string id;
 
     bool is_unsettled() const { return !std::holds_alternative<std::monostate>(source); }
 };
 
-/// The deliveries that a worker holds, by the scheduler's numbers. Most leave in the order in which
-/// they came, which costs neither a search nor an allocation.
+/// The deliveries that a worker holds, by the scheduler's numbers. Most deliveries are removed in
+/// the order of their arrival, which costs neither a search nor an allocation.
 /// *Lifetimes*: a reference is valid until a delivery is forgotten. *Thread safety*: none.
 class in_flight {
   public:
@@ -53,14 +53,14 @@ class in_flight {
         scheduling::origin from;
         close_reason reason;
     };
-    /// Finds the channels that have closed with fetched deliveries on them. Nothing else reports
-    /// that, because nothing waits for a delivery there. Each is returned once.
+    /// Returns the channels that have closed with unsettled fetched deliveries, each channel once.
+    /// Such a close is otherwise not noticed, because no consumer is reading from the channel.
     std::vector<closed_channel> take_closed_channels();
 
   private:
     held_delivery* find(scheduling::delivery_number number);
 
-    std::deque<held_delivery> deliveries_; // one without a message is a gap
+    std::deque<held_delivery> deliveries_; // a forgotten entry stays as a gap, without a message
     std::size_t gap_count_ = 0;
     std::size_t bytes_ = 0;
 };

@@ -16,12 +16,13 @@ namespace taskwire::tools::worker {
 
 namespace {
 
-/// A node that is restarted is back in less than a minute.
+/// The longest pause between attempts on an unavailable queue. It is short because a restarted node
+/// is back in less than a minute.
 constexpr std::chrono::seconds unavailable_pause_max{1};
 /// If the queue is not empty after this many checks, other consumers are getting its messages.
 constexpr int quiet_check_count_max = 50;
 
-/// At a channel limit, this makes the services release their channels, and tries again.
+/// Opens a consumer. At a channel limit, makes the services release their channels and tries again.
 asio::awaitable<consumer> open_consumer(connections& pool, work_queue& queue,
                                         consumer_options options) {
     while (true) {
@@ -51,7 +52,8 @@ asio::awaitable<bool> may_lack_leader_for(consumer source, std::string queue) {
 
 } // namespace
 
-/// A quorum queue whose leader is busy for 250 ms reports no messages and no consumers.
+/// An answer without consumers does not count as empty, because a quorum queue whose leader is busy
+/// for 250 ms reports no messages and no consumers.
 asio::awaitable<bool> is_empty_for(consumer source, std::string queue) {
     const queue_counts counts = co_await read_queue_counts(source, queue);
     co_return counts.ready == 0 && counts.consumers > 0;
@@ -79,7 +81,9 @@ queue_consumer::queue_consumer(const strand& executor, connections& pool, work_q
                      .away_time_max = std::chrono::milliseconds::max(),
                      .away_pause_max = unavailable_pause_max}),
       cancelled_(executor) {
-    options_.outlives_channel = false; // it recovers by itself, to report what was taken back
+    // The client must not replace a closed channel by itself: recover() subscribes again, so that
+    // it can report the tasks that the broker has taken back.
+    options_.outlives_channel = false;
     subscription_.want(aim::rest);
 }
 
@@ -88,8 +92,9 @@ void queue_consumer::subscribe(std::size_t prefetch) {
     subscription_.want(aim::consume);
 }
 
-/// cancel() aborts the opening. Otherwise the client would finish it after a reconnect, and closing
-/// the consumer then would return its first task as redelivered.
+/// cancel() can abort the open() that is started here. Otherwise the client would finish opening
+/// the consumer after a reconnect, and closing the consumer then would requeue its first task as
+/// redelivered.
 asio::awaitable<void> queue_consumer::prepare() {
     const asio::cancellation_state caller_state = co_await asio::this_coro::cancellation_state;
     if (auto slot = caller_state.slot(); slot.is_connected())
@@ -114,7 +119,7 @@ asio::awaitable<void> queue_consumer::open() {
     consumer_ = co_await open_consumer(pool_, queue_, options_);
     ++generation_;
     subscription_.become(state::consuming);
-    if (!is_wanted()) // it was cancelled meanwhile
+    if (!is_wanted()) // cancel() was called while the consumer was opening
         cancel(awaits_quiet_);
 }
 
@@ -132,9 +137,9 @@ asio::awaitable<void> queue_consumer::run() {
     }
     subscription_.want(aim::rest);
     is_running_ = false;
-    // The channel closes with its last delivery. Only then does a classic queue give its backlog to
-    // the next single active consumer. Source: RabbitMQ, rabbit_amqqueue_process.erl,
-    // handle_ch_down.
+    // Release the channel, so that it closes when its last delivery is settled. Only then does a
+    // classic queue give its backlog to the next single active consumer. Source: RabbitMQ,
+    // rabbit_amqqueue_process.erl, handle_ch_down.
     if (may_recover_) // otherwise close() follows
         consumer_ = {};
     report_.on_unsubscribed();
@@ -155,7 +160,7 @@ asio::awaitable<error> queue_consumer::read() {
     }
 }
 
-/// Subscribes again if the consumer is still wanted. Throws if that is impossible.
+/// Subscribes again if the consumer is still wanted. Throws if the consumer cannot continue.
 asio::awaitable<void> queue_consumer::recover(error interruption) {
     if (interruption.code() == errc::cancelled)
         co_return;
@@ -206,7 +211,8 @@ asio::awaitable<void> queue_consumer::open_when_available() {
     }
 }
 
-/// Returns false, at once, if the consumer does not outlive such an interruption.
+/// Waits before the next attempt to consume. Returns false without waiting if this kind of
+/// interruption ends the consumer.
 asio::awaitable<bool> queue_consumer::pause_after(proto::interruption reason) {
     const auto pause = subscription_.interrupted(reason, std::chrono::steady_clock::now());
     if (pause && is_wanted())
@@ -235,7 +241,9 @@ asio::awaitable<void> queue_consumer::cancel_when_quiet(std::uint64_t generation
             break;
         co_await pause.wait_for(unavailable_pause_max);
     }
-    // A quorum queue answers the checks from memory, while its deliveries can wait for a slow disk.
+    // Wait for two empty answers in a row; see is_empty_for. The limit on checks does not apply
+    // while the scheduler awaits deliveries: a quorum queue answers the checks from memory, but its
+    // deliveries can wait for a slow disk.
     for (int count = 0, empty_count = 0; empty_count < 2 && may_receive(); ++count) {
         if (count >= quiet_check_count_max && !report_.awaits_deliveries())
             break;
@@ -243,14 +251,14 @@ asio::awaitable<void> queue_consumer::cancel_when_quiet(std::uint64_t generation
             const bool is_empty = co_await is_queue_empty();
             empty_count = is_empty ? empty_count + 1 : 0;
         } catch (const error&) {
-            break; // there is no channel, so nothing is on its way
+            break; // there is no channel, so no delivery is in transit
         }
     }
     if (is_current())
         send_cancel();
 }
 
-/// If this fails, the channel is closed, and read() notices.
+/// Does not wait for the result: if the cancel fails, the channel is closed, and read() notices.
 void queue_consumer::send_cancel() {
     subscription_.become(state::cancelling);
     consumer_.cancel(asio::detached);
@@ -268,7 +276,7 @@ void queue_consumer::release() {
 
 asio::awaitable<void> queue_consumer::close() {
     if (const consumer last = consumer_) {
-        std::error_code closed; // an error means that it is closed already
+        std::error_code closed; // an error means that the channel is closed already
         co_await last.close(asio::redirect_error(asio::use_awaitable, closed));
     }
 }

@@ -17,9 +17,9 @@
 
 namespace taskwire::tools::worker {
 
-/// Classic queues of RabbitMQ 4.3 refuse x-consumer-timeout, and do not need it. Older nodes ignore
-/// it, so the refusal can also come after a reconnect. On such a refusal, this clears the queue's
-/// consumer arguments and returns true, so that the caller tries again.
+/// If the broker has refused the consumer arguments, clears them and returns true, so that the
+/// caller tries again. Classic queues of RabbitMQ 4.3 refuse x-consumer-timeout, and do not need
+/// it. Older nodes ignore that argument, so the first refusal can also come after a reconnect.
 bool drop_arguments(work_queue& queue, const error& refusal, bool had_arguments);
 
 /// Asks on the consumer's channel whether the queue is empty. While the queue has messages, one can
@@ -62,20 +62,20 @@ class queue_consumer {
 
     /// run() must follow.
     void subscribe(std::size_t prefetch);
-    /// Registers the consumer ahead of run(), so that the worker's start can wait for that. Safe to
-    /// repeat. A cancelled consumer gives up its channel at once, because the worker may be short
-    /// of channels. *Errors*: throws taskwire::error.
+    /// Registers the consumer ahead of run(), so that the worker's start can wait for the
+    /// registration. Safe to repeat. A cancelled consumer gives up its channel at once, because the
+    /// worker may be short of channels. *Errors*: throws taskwire::error.
     asio::awaitable<void> prepare();
     /// Passes deliveries to the sink until the consumer is cancelled or has failed.
     asio::awaitable<void> run();
-    /// Deliveries in flight are still passed on. See action::cancel.
+    /// Cancels the consumer. Deliveries in flight still go to the sink. See action::cancel.
     void cancel(bool awaits_quiet);
     /// From now on the consumer ends at an interruption, instead of recovering.
     void on_draining() { may_recover_ = false; }
     /// During a drain a cancelled consumer keeps its channel for close(). After release(), the
     /// channel closes once its last delivery is settled.
     void release();
-    /// Closes the channel, after all acknowledgements. Ignores errors.
+    /// Closes the channel. Call it after the last acknowledgement. Ignores errors.
     asio::awaitable<void> close();
 
     std::size_t queue() const { return origin_.queue; }
@@ -83,8 +83,8 @@ class queue_consumer {
     bool is_open() const { return subscription_.is(state::consuming); }
     bool is_running() const { return is_running_; }
     /// True if the queue has no ready messages. The answer comes after all earlier deliveries to
-    /// this consumer. *Errors*: throws taskwire::error; if the queue is gone, that ends the
-    /// consumer.
+    /// this consumer. *Errors*: throws taskwire::error; if the queue is gone, the error also ends
+    /// the consumer.
     asio::awaitable<bool> is_queue_empty() const;
 
   private:
@@ -110,7 +110,7 @@ class queue_consumer {
     proto::subscription subscription_;
     wake_up cancelled_;
     asio::cancellation_signal abort_prepare_;
-    std::uint64_t generation_ = 0; // of consumer_
+    std::uint64_t generation_ = 0; // incremented whenever consumer_ is opened
     bool has_arguments_ = false;   // whether consumer_ was opened with arguments
     bool awaits_quiet_ = false;
     bool may_recover_ = true;

@@ -20,13 +20,15 @@ int exec_error_of(const std::string& path) {
     struct stat file{};
     if (::stat(path.c_str(), &file) != 0)
         return is_program_missing(errno) ? errno : 0;
-    // Other errors say nothing about the file: old container runtimes forbid this call.
+    // Only EACCES counts. Other errors say nothing about the file, because old container runtimes
+    // forbid faccessat().
     const bool is_denied =
         ::faccessat(AT_FDCWD, path.c_str(), X_OK, AT_EACCESS) != 0 && errno == EACCES;
     return is_denied || !S_ISREG(file.st_mode) ? EACCES : 0;
 }
 
-/// A binary's loader is not checked: an emulator may find it under another path.
+/// Predicts the error of exec for a file and, if it is a script, for its interpreter. A binary's
+/// dynamic loader is not checked, because an emulator may find the loader under another path.
 child_result predict_exec(const std::string& path) {
     if (const int error = exec_error_of(path); error != 0)
         return {.error = error};

@@ -24,7 +24,8 @@ std::string parse_pause_check(const std::string& text, std::chrono::milliseconds
     return text == "never" ? "" : parse_positive_duration(text, out);
 }
 
-constexpr std::uint64_t crash_count_limit = 20; // beyond that RabbitMQ 4 drops the task
+// The largest value of --max-crashes. After more redeliveries, RabbitMQ 4 drops the task.
+constexpr std::uint64_t crash_count_limit = 20;
 
 /// The number of CPUs in this process's affinity mask, which may be fewer than the machine has.
 std::size_t processor_count() {

@@ -49,7 +49,8 @@ void check_fields(const worker_options& options) {
     }
 }
 
-/// This is only a warning, because such arguments may be meant literally.
+/// Warns if the command refers to fields although --fields is missing. It is not an error, because
+/// such arguments may be meant literally.
 void warn_of_unread_fields(worker_options& options) {
     const auto names_field = [](const std::string& argument) {
         return !find_field_placeholders(argument).empty() ||
@@ -66,7 +67,8 @@ std::string parse_reply_timeout(const std::string& text, reply_timeouts& out) {
     return fault;
 }
 
-/// `${#}` belongs to the shell, and `{{.}}` to a Go template.
+/// True if the argument contains the placeholder. A match after `$` or `{` does not count, because
+/// `${#}` is shell syntax and `{{.}}` is a Go template.
 bool has_placeholder(std::string_view argument, std::string_view placeholder) {
     for (std::size_t position = argument.find(placeholder); position != std::string_view::npos;
          position = argument.find(placeholder, position + 1))

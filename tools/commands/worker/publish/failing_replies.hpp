@@ -9,16 +9,16 @@ namespace taskwire::tools::worker {
 
 struct reply_timeouts {
     std::chrono::milliseconds full = std::chrono::minutes{1};
-    /// Longer than the reboot of a node.
+    /// The default is longer than the reboot of a node takes.
     std::chrono::milliseconds unavailable = std::chrono::minutes{5};
 };
 
-/// Decides how long replies wait for a queue that does not accept them. A short outage should fail
-/// no task, but a long one must not hold up the tasks of other producers.
+/// Decides how long replies wait for a queue that refuses them. A short outage should fail no task,
+/// but a long outage must not hold up the tasks of other producers.
 ///
 /// A nack does not show whether the queue is full or its node is down. So the queue is checked
-/// once, when the shorter timeout has passed. It is full only if it answers, and still refuses the
-/// next reply. *Thread safety*: none.
+/// once, when the shorter timeout has passed. The queue counts as full only if it answers the check
+/// and still refuses the next reply. *Thread safety*: none.
 class failing_replies {
   public:
     using time_point = std::chrono::steady_clock::time_point;
@@ -28,7 +28,8 @@ class failing_replies {
     /// True if on_checked() must come before the next reply to this queue.
     bool needs_check(const std::string& queue, time_point now) const;
     void on_checked(const std::string& queue, bool is_available);
-    /// The broker has nacked or returned a reply. Returns false if it should not be tried again.
+    /// The broker has nacked or returned a reply. Returns false if the reply should not be tried
+    /// again.
     bool on_refused(const std::string& queue, time_point now);
     /// The queue has accepted a reply, or is gone.
     void forget(const std::string& queue) { queues_.erase(queue); }

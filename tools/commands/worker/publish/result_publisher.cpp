@@ -86,7 +86,7 @@ asio::awaitable<publish_result> result_publisher::send_reply(const scheduling::r
         outcome = co_await control_.publish(queue, properties, body);
     }
     if (is_direct(queue) && outcome.code() == reply_code::internal_error) {
-        // RabbitMQ 3.10 closes the connection if it cannot decode the name.
+        // RabbitMQ 3.10 closes the connection if it cannot decode a direct reply-to address.
         warn(queue, "the broker does not accept this name");
         co_return publish_result::refused;
     }
@@ -99,14 +99,15 @@ asio::awaitable<publish_result> result_publisher::send_reply(const scheduling::r
     co_return found;
 }
 
-/// The broker also returns or nacks a message while the node of its queue is down. A reply is
-/// discarded only if its queue is gone, because then no caller is waiting. Direct reply-to has no
-/// queue to check.
+/// Decides what happens to a reply that the broker has returned or nacked. The broker does that
+/// even if the queue's node is merely down, so the reply is discarded only if its queue is gone:
+/// then no caller is waiting. Direct reply-to has no queue to check.
 asio::awaitable<publish_result> result_publisher::check_reply_queue(std::string queue,
                                                                     bool was_returned) {
     if (was_returned && (missing_reply_queues_.contains(queue) || is_direct(queue)))
         co_return publish_result::confirmed;
-    // RabbitMQ 4 answers slowly for the queue of a stopped node, and not at all after a crash.
+    // Check the timeout before asking about the queue. RabbitMQ 4 answers slowly for the queue of a
+    // stopped node, and not at all after a crash.
     if (!failing_.on_refused(queue, clock::now()))
         co_return publish_result::undeliverable;
     if (!was_returned && is_reply_queue(queue)) {
@@ -127,7 +128,8 @@ asio::awaitable<publish_result> result_publisher::check_reply_queue(std::string 
     }
     if (!is_absent) {
         warn(queue, "the broker refuses the reply; the queue may be full");
-        // One of our own reply queues fills up while its caller reconnects.
+        // A reply queue that taskwire has declared fills up while its caller reconnects, so the
+        // refusal is temporary.
         co_return is_reply_queue(queue) ? publish_result::failed : publish_result::refused;
     }
     failing_.forget(queue);
@@ -170,14 +172,15 @@ asio::awaitable<queue_counts> result_publisher::count_replies(std::string queue)
     co_return counts;
 }
 
-/// A delayed task goes straight to its queue, too: the worker that gets it there postpones it.
+/// Publishes one chained task. Even a delayed task goes straight to the --then queue; the worker
+/// that receives it there postpones it.
 asio::awaitable<publish_result>
 result_publisher::send_next_task(const scheduling::outgoing& message, const delivery& parent,
                                  const std::string& id) {
     std::string_view body = message.result->output->next_tasks.at(message.position);
     json_task_reader reader({});
     if (options_.next_format == chain_format::jsonl) {
-        reader.read(body); // output_capture has checked it
+        reader.read(body); // output_capture has validated the line
         body = reader.body();
     }
     const task_overrides& overrides = reader.settings();
@@ -192,7 +195,7 @@ result_publisher::send_next_task(const scheduling::outgoing& message, const deli
         co_await control_.publish(options_.next_queue, properties, body);
     if (outcome.what() != publish_outcome::kind::returned)
         co_return judge(options_.next_queue, outcome);
-    if (clock::now() < next_check_at_) // many are returned together
+    if (clock::now() < next_check_at_) // check once for a burst of returned tasks
         co_return publish_result::failed;
     next_check_at_ = clock::now() + std::chrono::seconds{1};
     const bool exists = co_await ensure_next_queue();

@@ -40,7 +40,8 @@ class result_publisher {
     asio::awaitable<scheduling::publish_result>
     publish(scheduling::outgoing message, std::shared_ptr<const delivery> task, std::string id);
 
-    /// Creates the queue of --then if it is missing. Returns false if --must-exist forbids that.
+    /// Creates the queue of --then if it is missing. Returns false if the queue is missing and
+    /// --must-exist forbids creating it.
     /// *Errors*: throws taskwire::error.
     asio::awaitable<bool> ensure_next_queue();
 
@@ -66,8 +67,8 @@ class result_publisher {
     std::set<std::string> missing_reply_queues_; // so that each is checked only once
     failing_replies failing_;
     async_mutex availability_check_;
-    std::string warning_;                  // the last one, which is not repeated
-    clock::time_point next_check_at_ = {}; // of the queue of --then
+    std::string warning_;                  // the last warning, to avoid repeating it
+    clock::time_point next_check_at_ = {}; // earliest time to check the --then queue again
 };
 
 } // namespace taskwire::tools::worker

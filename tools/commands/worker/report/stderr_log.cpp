@@ -33,9 +33,9 @@ void stderr_log::stop_waiting() {
     resume();
 }
 
-/// --timeout and --drain-timeout limit only a running command. During a stop, the lines of a
-/// command that has ended also wait for a limited time, so that a slow reader cannot hold up the
-/// exit.
+/// True if lines may still wait for the log's reader. During a stop, the lines of a command that
+/// has ended wait only for a limited time, so that a slow reader cannot hold up the exit. --timeout
+/// and --drain-timeout do not cover this case: they limit only a running command.
 bool stderr_log::may_wait() const {
     const bool is_stopping = log_.wait_max() <= log_wait_at_stop;
     const bool is_overdue =

@@ -36,14 +36,15 @@ class stderr_log : public std::enable_shared_from_this<stderr_log> {
           on_room_(std::move(on_room)) {}
 
     void take(std::string_view bytes);
-    /// The command has ended: its last line needs no newline.
+    /// Call it when the command has ended. Logs the last line even if it lacks a newline.
     void end();
 
     /// True while lines wait for the reader; the command should wait, too.
     bool is_waiting() const { return is_waiting_; }
     /// Calls back once all lines are in the log, which may be at once. Call it after end().
     void when_logged(std::function<void()> handler);
-    /// From now on no line waits, so the log may drop some. Cancels when_logged().
+    /// Stops waiting for the log's reader, so the log may drop lines from now on. Cancels the
+    /// callback of when_logged().
     void stop_waiting();
 
   private:

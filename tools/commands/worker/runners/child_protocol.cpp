@@ -19,8 +19,8 @@ namespace {
 
 constexpr std::size_t shown_answer_size_max = 60;
 
-/// The first word of the message, if it is a time with a unit: a plain number may be an HTTP
-/// status.
+/// Returns the delay that the first word of the message asks for, such as `30s`. The unit is
+/// required, because a plain number may be an HTTP status.
 std::optional<std::chrono::milliseconds> requested_delay(std::string_view message) {
     const std::string word(message.substr(0, message.find_first_of(" \t,:;")));
     const std::size_t unit_at = word.find_first_not_of("0123456789.");
@@ -102,7 +102,7 @@ run_result judge_fault(child_fault fault, child_result end, std::string_view mal
         result.error = with_last_line(describe(end) + " without an answer", end);
     }
     if (fault == child_fault::malformed_answer || fault == child_fault::closed_output) {
-        result.exit_status.reset(); // it only shows how the child reacted to our TERM
+        result.exit_status.reset(); // the status only shows how the child reacted to TERM
         result.died_of_stop = false;
     }
     return result;

@@ -29,7 +29,8 @@ std::optional<scheduling::run_result> check_fitness(const delivery& task,
 void append_request(std::string& out, const delivery& task, std::string_view ticket,
                     std::string_view queue, const worker_options& options);
 
-/// `run` has the wall time and the stderr of the run.
+/// Returns the result of a run whose child has answered. `run` supplies the wall time and the
+/// stderr.
 scheduling::run_result judge_answer(const child_answer& answer, child_result run,
                                     const worker_options& options);
 

@@ -27,7 +27,9 @@ namespace child_action = scheduling::child_action;
 
 namespace {
 
-/// Measuring a child's memory costs more than a short task, and more for a large child.
+/// A child's memory is not measured after every task, because measuring takes longer than a short
+/// task, and longer still for a large child. The time between two measurements is at least the
+/// interval, and at least the factor times the duration of the last measurement.
 constexpr std::chrono::milliseconds size_check_interval{10};
 constexpr int size_check_cost_factor = 20;
 /// The worker warns after this many consecutive checks, over some seconds, have found a child
@@ -217,7 +219,7 @@ void child_slot::execute(child_action::send_request /*request*/) {
     input_.send(request_);
     if (request_.capacity() > kept_request_size_max)
         std::string().swap(request_);
-    if (supervisor_.has_answered()) // otherwise it may still be loading
+    if (supervisor_.has_answered()) // a new child may still be starting
         context_.on_started(number_);
 }
 
@@ -225,7 +227,8 @@ void child_slot::execute(child_action::check_request /*request*/) {
     using enum scheduling::request_state;
     if (run_ && !run_->is_sent)
         execute(child_action::send_request{});
-    const bool has_reader = input_.has_reader(); // first, because a child may read and then close
+    // Check this first, because the child may read the request and then close its stdin.
+    const bool has_reader = input_.has_reader();
     const bool is_read = is_request_read();
     call(&child_supervisor::on_request_checked, is_read ? read : (has_reader ? unread : refused));
     if (is_read)

@@ -55,7 +55,7 @@ class child_slot {
     }
     bool has_child() const { return supervisor_.has_child(); }
     bool is_failing_to_start() const { return supervisor_.is_failing_to_start(clock::now()); }
-    /// Lets the event loop end.
+    /// Stops the timer, which would otherwise keep the event loop running.
     void stop_timers() { alarm_.stop(); }
 
   private:
@@ -69,9 +69,11 @@ class child_slot {
         bool is_terminated = false;
         std::optional<child_answer> answer = {};
         std::string diagnosis = {}; // set if the child waits for input without answering
-        unsigned reading_count = 0; // checks in a row that found it reading stdin
-        std::shared_ptr<task_output> last_output = {}; // once the child is done with the run
-        bool is_sent = false;                          // what the child prints belongs to the run
+        unsigned reading_count = 0; // consecutive checks that found the child reading stdin
+        /// The run's output while it is still being written, after the child has finished the run.
+        std::shared_ptr<task_output> last_output = {};
+        /// True once the request is sent. From then on, the child's output belongs to this run.
+        bool is_sent = false;
     };
 
     void execute_actions();
@@ -105,13 +107,13 @@ class child_slot {
     alarm_clock alarm_;
     input_pipe input_;
     child child_;
-    child_result child_end_; // of the last child
+    child_result child_end_; // how the last child ended
     answer_scanner scanner_;
     std::optional<run_state> run_;
     std::uint64_t run_count_ = 0;
-    std::shared_ptr<task_output> output_; // opened by its first byte, because most runs have none
-    output_tail stderr_tail_;             // since the last request
-    std::string request_;                 // kept for its capacity
+    std::shared_ptr<task_output> output_; // created on demand, because most runs print nothing
+    output_tail stderr_tail_;             // the child's stderr since the last request
+    std::string request_;                 // reused to avoid allocations
     clock::time_point spawned_at_ = {};
     clock::time_point size_check_at_ = {};
     bool is_stdout_paused_ = false;

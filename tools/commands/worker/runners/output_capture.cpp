@@ -20,7 +20,8 @@ record_options framing_of(chain_format format) {
             .skip_blank = format == chain_format::jsonl};
 }
 
-/// Returns what is wrong, "" if nothing is. An empty output has no task in any format.
+/// Fills `output.next_tasks`. Returns an error message, or "" on success. An empty output yields no
+/// task in any format.
 std::string split_into_tasks(chain_format format, scheduling::run_output& output) {
     record_splitter splitter(framing_of(format));
     splitter.feed(output.bytes);

@@ -9,7 +9,8 @@ namespace taskwire::tools::worker {
 process_runner::process_runner(runner_context context)
     : context_(std::move(context)), streams_(context_) {}
 
-/// The command must be able to tell the task's body from the next one.
+/// A body fits a batch only if it has no terminator before its last byte. Otherwise the command
+/// could not tell where the next body starts.
 bool process_runner::fits_batch(const delivery& task) const {
     const std::string_view body = task.body();
     const std::size_t end = std::min(body.find(context_.options.terminator()), body.size());

@@ -21,7 +21,8 @@ class descendants;
 
 namespace taskwire::tools::worker {
 
-/// *Lifetimes*: it is valid during the call that receives it; a runner can share the messages.
+/// *Lifetimes*: the request is valid only during the call that receives it, but a runner can keep
+/// the shared pointers to the messages.
 struct run_request {
     std::size_t slot = 0;                        // from 0; identifies the run until it ends
     std::span<const held_delivery* const> tasks; // one, or a batch
@@ -37,28 +38,31 @@ struct runner_context {
     std::shared_ptr<descendants> family;
     stop_watchdog& watchdog;
     std::function<void(const scheduling::task_event&)> on_event;
-    /// The runs in these slots have ended. It may be called from within start() or terminate().
+    /// Reports that the runs in the given slots have ended. The runner may call this from within
+    /// start() or terminate().
     std::function<void(std::span<const std::size_t>, const scheduling::run_result&)> on_ended = {};
-    /// For --stay-open: the child in that slot has taken its task. It may be called repeatedly.
+    /// For --stay-open: reports that the child in the given slot has taken its task. The runner may
+    /// report the same task more than once.
     std::function<void(std::size_t)> on_started = {};
 };
 
 /// What a runner needs from the rest of the worker.
 struct runner_traits {
-    /// Tasks get an id, and are recognized when they are redelivered. That costs time per task.
+    /// If true, tasks get an id and are recognized when they are redelivered, which costs time per
+    /// task.
     bool identifies_tasks = true;
     /// The worker stops taking deliveries while it holds this many bytes or more.
     std::optional<std::size_t> buffer_limit = {};
 };
 
 /// A runner executes tasks. It knows nothing of queues, retries or acknowledgements, and the
-/// scheduler knows nothing of it. runners.hpp lists the runners and chooses one.
+/// scheduler knows nothing of runners. runners.hpp lists the runners and chooses one.
 template <class Runner>
 concept runner = requires(Runner each, const run_request& request, const delivery& task) {
     { Runner::traits } -> std::convertible_to<runner_traits>;
     /// True if the task can be part of a batch.
     { each.fits_batch(task) } -> std::same_as<bool>;
-    /// runner_context::on_ended must follow, once.
+    /// Starts a run. The runner must report its end exactly once, with runner_context::on_ended.
     each.start(request);
     /// Ends a run early. Does nothing if the slot has no run.
     each.terminate(request.slot);

@@ -32,7 +32,7 @@ inline std::string_view recent_stderr(const any_runner& runner, std::size_t slot
     return std::visit([slot](const auto& each) { return each.recent_stderr(slot); }, runner);
 }
 
-/// Calls `operation` if the runner keeps processes between its runs, and returns true then.
+/// If the runner keeps processes between its runs, calls `operation` on it and returns true.
 template <class Function>
 bool if_long_lived(any_runner& runner, Function operation) {
     auto* const handlers = std::get_if<stay_open_runner>(&runner);

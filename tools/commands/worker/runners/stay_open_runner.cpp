@@ -60,7 +60,9 @@ void stay_open_runner::drain() {
 
 void stay_open_runner::close(bool is_hurried, std::function<void()> on_closed) {
     if (!std::exchange(is_closing_, true))
-        context_.watchdog.on_command_start(); // --kill-after bounds this wait
+        // Tell the watchdog to treat the wait for the children like a running command. --kill-after
+        // limits that wait.
+        context_.watchdog.on_command_start();
     on_closed_ = std::move(on_closed);
     reloads_.cancel();
     for (child_slot& each : slots_)

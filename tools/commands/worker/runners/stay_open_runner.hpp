@@ -11,7 +11,8 @@
 
 namespace taskwire::tools::worker {
 
-/// The runner of --stay-open: it keeps a child for each slot, and sends it one task at a time.
+/// The runner of --stay-open: it keeps a child for each slot, and sends each child one task at a
+/// time.
 /// *Lifetimes*: it must outlive the run of the event loop.
 /// *Thread safety*: none; everything on the strand.
 class stay_open_runner {
@@ -28,10 +29,13 @@ class stay_open_runner {
 
     /// Call it when the worker starts to take tasks.
     void open();
-    /// Call it when the worker stops taking tasks. The tasks that it holds can still run.
+    /// Call it when the worker stops taking tasks. The tasks that the worker already holds can
+    /// still run.
     void drain();
-    /// Ends the children; all runs must have ended. Calls `on_closed` when they have exited, which
-    /// may be at once. It may be called again with `is_hurried`.
+    /// Ends the children; all runs must have ended. Calls `on_closed` when the children have
+    /// exited, which may be at once. With `is_hurried`, the children are terminated instead of
+    /// being given time to exit. close() may be called again to terminate children that are still
+    /// running.
     void close(bool is_hurried, std::function<void()> on_closed);
     bool is_failing_to_start() const;
 

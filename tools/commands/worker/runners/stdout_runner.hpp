@@ -13,8 +13,8 @@ namespace taskwire::tools::worker {
 /// *Thread safety*: none; everything on the strand.
 class stdout_runner {
   public:
-    /// The buffer limit equals the producer's window. A larger body is still handled, but on its
-    /// own.
+    /// The worker buffers up to 16 MiB of bodies, like the producer's window. A larger body is
+    /// still printed, but no further delivery is taken meanwhile.
     static constexpr runner_traits traits = {.identifies_tasks = false,
                                              .buffer_limit = std::size_t{16} << 20U};
 

@@ -31,7 +31,7 @@ const json_member* find_last(const json_object& object, std::string_view name) {
     return found == object.members.rend() || found->source == "null" ? nullptr : &*found;
 }
 
-/// A name can be in quotes, as in jq.
+/// Finds a member by its name, which can be in quotes as in jq: `{."first name"}`.
 const json_member* find_named(const json_object& object, std::string_view name) {
     const json_member* const literal = find_last(object, name);
     const bool is_quoted = name.size() > 1 && name.starts_with('"') && name.ends_with('"');
@@ -47,7 +47,8 @@ std::string without_first_separator(std::string_view path) {
     return rest;
 }
 
-/// A name can contain dots and brackets itself, as the columns of a spreadsheet do.
+/// Returns the text of the field at `path`. A member's name can itself contain dots and brackets,
+/// as the columns of a spreadsheet do, so `a.b` is tried as one name first.
 // NOLINTNEXTLINE(misc-no-recursion): once for each step of a path in the command line
 std::optional<std::string> find_path(const json_object& object, std::string_view path) {
     if (const json_member* const whole = find_named(object, path))
@@ -82,7 +83,7 @@ std::string check_value(std::string_view name, std::string_view text) {
                                             name.substr(0, shown_field_name_size), problem);
 }
 
-/// Each name in `text` that starts with the prefix of fields, as a view into `text`.
+/// Each name in `text` that starts with TASK_FIELD_, as a view into `text`.
 std::vector<std::string_view> find_variables(std::string_view text) {
     constexpr std::string_view letters =
         "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_";
@@ -98,7 +99,7 @@ struct field_value {
     std::string path;
     std::string text;
     bool is_null = false;
-    std::string fault = {}; // why there is no variable
+    std::string fault = {}; // why the field gets no variable; "" if it gets one
 };
 using field_values = std::map<std::string, field_value, std::less<>>; // by variable
 
@@ -116,8 +117,8 @@ void add_field(const std::string& variable, const std::string& path, const json_
     }
 }
 
-/// Adds the fields, at any depth, that have this variable. `parent` is the path that leads to
-/// `object`.
+/// Adds the fields, at any depth, whose variable name is `variable`. `parent` is the path that
+/// leads to `object`.
 // NOLINTNEXTLINE(misc-no-recursion): at most once for each underscore in the command line
 void add_nested_fields(std::string_view variable, const json_object& object,
                        const std::string& parent, field_values& out) {
@@ -132,7 +133,8 @@ void add_nested_fields(std::string_view variable, const json_object& object,
     }
 }
 
-/// A nested field gets a variable only on demand, because a body can have any number of them.
+/// A nested field gets a variable only if the command mentions that variable, because a body can
+/// have any number of nested fields.
 field_values map_to_variables(const json_object& object, const std::vector<std::string>& command) {
     field_values result;
     for (const json_member& each : object.members)

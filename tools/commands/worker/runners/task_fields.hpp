@@ -15,17 +15,18 @@ struct task_fields {
     std::vector<std::string> variables; // NAME=value
 };
 
-/// Finds the fields that `command` names, as a placeholder or as a variable without a default, and
-/// makes a variable of each top-level field that fits into one, and of each nested field that
-/// `command` names. A string gives its text, null counts as missing, and all other values stay
-/// JSON, as they are written. `warn` is called for each field that cannot get a variable. *Errors*:
-/// returns what is wrong, "" if nothing is; `out` is then assigned.
+/// Reads the fields of `body` for the placeholders in `command` and for its variables. Each
+/// top-level field gets a variable; a nested field gets one only if `command` mentions that
+/// variable. A field is required if `command` uses it as a placeholder, or as a variable without a
+/// default. A string gives its text, null counts as missing, and all other values stay JSON, as
+/// they are written. `warn` is called for each field that cannot get a variable.
+/// *Errors*: returns an error message, or "" on success. `out` is complete only on success.
 std::string read_fields(std::string_view body, const std::vector<std::string>& command,
                         bool has_placeholders, const std::function<void(const std::string&)>& warn,
                         task_fields& out);
 
 /// Adds the fields' variables to `environment`. First removes any inherited field variables, which
-/// a worker has if another task's command has started it.
+/// are present if the worker was started by another task's command.
 void set_field_variables(const task_fields& fields, std::vector<std::string>& environment);
 
 /// The names in all `{.name}` of a text.

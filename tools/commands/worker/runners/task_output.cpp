@@ -59,7 +59,8 @@ void task_output::take(output_stream stream, std::string_view bytes) {
     printed_->take(stream, bytes);
 }
 
-/// A write error on stdout terminates the run, which can destroy this object inside part::end().
+/// Works on copies of the pointers, because a write error on stdout terminates the run, which can
+/// destroy this object inside part::end().
 void task_output::end(bool awaits_stdout, std::function<void()> on_ended) {
     const auto finish = [printed = printed_, awaits_stdout, on_ended = std::move(on_ended)] {
         printed->end();

@@ -36,7 +36,8 @@ class task_output {
     /// Marks the end of the output. Calls back, perhaps at once, when stderr is logged and, with
     /// `awaits_stdout`, when stdout is written. The callback may destroy this object.
     void end(bool awaits_stdout, std::function<void()> on_ended);
-    /// From now on the command does not wait for the reader of the log. Cancels end().
+    /// From now on the command does not wait for the reader of the log. Cancels an end() that is
+    /// still waiting for that reader.
     void stop_waiting();
 
   private:

@@ -21,7 +21,7 @@ bool can_divide_prefetch(const scheduler_options& options) {
 
 /// A queue with a single active consumer is never fetched from, because a fetch would bypass that
 /// consumer. The consumer prefetches nothing beyond the slots, because handing tasks back at a stop
-/// would reorder them.
+/// would change their order.
 pinned_consumer single_active_access(const scheduler_options& options, std::size_t queue,
                                      const queue_traits& traits) {
     std::size_t share = options.slot_count * options.batch_size / options.consumer_count;
@@ -50,7 +50,8 @@ queue_access choose_access(const scheduler_options& options, std::size_t queue,
     if (options.fetches_on_demand()) {
         if (!needs_consumer(traits) && can_divide_prefetch(options))
             return standing_consumers{1, options.prefetch_share(options.weights[queue])};
-        // An auto-delete queue that never has a consumer is not deleted.
+        // An auto-delete queue needs no pinned consumer, because the broker does not delete a queue
+        // that has never had a consumer.
         return fetching{traits.expires ? pinned : none};
     }
     if (options.batch_size > 1)
@@ -90,8 +91,9 @@ consumer_uses choose_consumer_uses(const scheduler_options& options, const queue
                                    const queue_traits& traits) {
     if (traits.is_auto_delete && pin_of(access) == nullptr) // the cancel would delete the queue
         return {};
-    // A temporary consumer for one task often receives nothing, and a delivery can then cross its
-    // cancel. That is acceptable only if one redelivery does not fail the task.
+    // A temporary consumer for one task often receives nothing. A delivery can then be in flight
+    // when the consumer is cancelled, and is redelivered. Such a consumer is therefore used only if
+    // one redelivery does not fail the task.
     const bool may_miss =
         !options.always_polls && traits.is_complete && !options.retries.is_worn_out(1);
     return {.bulk = true,

@@ -8,20 +8,20 @@
 
 namespace taskwire::tools::scheduling {
 
-/// Long-lived consumers whose prefetch matches the worker's room for tasks. They are cancelled
-/// while the worker has no room.
+/// Long-lived consumers whose prefetch matches the worker's room for tasks. The consumers are
+/// cancelled while the worker has no room.
 struct standing_consumers {
     std::size_t count = 0;
     std::size_t prefetch = 1; // per consumer
 };
 
-/// Like standing_consumers, but the last consumer stays subscribed even if its next task has to
-/// wait. This is for a queue that has a single active consumer, or that may be deleted when it has
-/// no consumer.
+/// Like standing_consumers, but the last consumer stays subscribed even while the worker has no
+/// room for another task. A pinned consumer is used for a queue that has a single active consumer,
+/// or that may be deleted when it has no consumer.
 struct pinned_consumer {
     enum class release {
         at_exit,
-        at_lease, // while a task has a lease, because that task can run for hours
+        at_lease, // cancel while a task has a lease, because that task can run for hours
         between_tasks,
     };
 
@@ -33,8 +33,8 @@ struct pinned_consumer {
 
 /// The worker polls the queue, and fetches tasks when it has room for them.
 struct fetching {
-    /// An additional consumer with a prefetch of 1. It brings the first task of a batch, or keeps
-    /// the queue from being deleted.
+    /// An additional consumer with a prefetch of 1. This consumer brings the first task of a batch,
+    /// or keeps the queue from being deleted.
     enum class consumer { none, standing, pinned };
 
     consumer beside = consumer::none;
@@ -42,21 +42,23 @@ struct fetching {
 
 /// How the worker takes tasks from one queue; std::monostate while the queue is closed.
 ///
-/// The rule is that the credit which the worker has given the broker never exceeds its room. Only
-/// a pinned consumer is exempt. Credit cannot be withdrawn safely: a delivery that crosses a cancel
-/// is redelivered, and RabbitMQ up to 4.2 counts it as a failed one. So where several queues or a
-/// batch compete for the room, the worker gives credit only for one fetch at a time.
+/// The rule is that the credit which the worker has given the broker never exceeds its room. Only a
+/// pinned consumer is exempt. Credit cannot be withdrawn safely: a delivery that is in flight
+/// during a cancel is redelivered, and RabbitMQ up to 4.2 counts that as a failed delivery. So
+/// where several queues or a batch compete for the room, the worker gives credit only for one fetch
+/// at a time.
 using queue_access = std::variant<std::monostate, standing_consumers, pinned_consumer, fetching>;
 
 queue_access choose_access(const scheduler_options& options, std::size_t queue,
                            const queue_traits& traits);
 
-/// All consumers that the queue may have, including a pinned one.
+/// All consumers that the queue may have, including a pinned consumer.
 standing_consumers consumers_of(const queue_access& access);
 /// Returns null if the queue has no pinned consumer.
 const pinned_consumer* pin_of(const queue_access& access);
 bool is_single_active(const queue_access& access);
-/// True if tasks arrive whether or not a slot is free, and then compete with the other queues.
+/// True if the queue's tasks arrive whether or not a slot is free, and must therefore compete for a
+/// slot with the worker's other queues.
 bool needs_turns(const scheduler_options& options, const queue_access& access);
 
 /// The purposes for which a fetch from one queue may use a temporary consumer. Any other fetch is a

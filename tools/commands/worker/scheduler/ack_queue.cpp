@@ -58,7 +58,7 @@ std::optional<awaited_ack> ack_queue::on_sent(delivery_number delivery) {
     const auto found = awaited_.find(delivery);
     if (found == awaited_.end())
         return std::nullopt;
-    if (std::holds_alternative<lease_ack>(found->second)) // on_received() follows
+    if (std::holds_alternative<lease_ack>(found->second)) // keep the entry for on_received()
         return found->second;
     return std::move(awaited_.extract(found).mapped());
 }

@@ -30,8 +30,8 @@ struct return_ack {};
 using awaited_ack = std::variant<finished_ack, lease_ack, return_ack>;
 
 /// Holds back acknowledgements and requeues until the scheduler has cancelled the consumers that
-/// must not get new credit. After sending a settlement, it keeps the awaited_ack until the driver
-/// reports the outcome.
+/// must not get new credit. After sending a settlement, the ack_queue keeps the awaited_ack until
+/// the driver reports the outcome.
 /// *Lifetimes*: the action queue is borrowed. *Thread safety*: none.
 class ack_queue {
   public:
@@ -40,17 +40,18 @@ class ack_queue {
     void settle(delivery_number delivery, bool requeues, std::optional<awaited_ack> awaited);
     /// Tells the driver to drop the delivery, once the pending settlements have been sent.
     void forget(delivery_number delivery) { forgotten_.push_back({delivery}); }
-    /// True if flush() should wait for more settlements. With a prefetch and short tasks, a write
-    /// for each acknowledgement would cost more than the task.
+    /// True if flush() should wait for more settlements. With a prefetch and short tasks, a socket
+    /// write for each acknowledgement would cost more than the task.
     bool is_gathering(time_point now);
     void flush();
     /// Asks the driver to report when the broker has received the pending settlements. Returns true
     /// if no such report is outstanding.
     bool request_receipts();
 
-    /// Returns nothing if on_received() came first.
+    /// Returns the awaited_ack that was passed to settle(), or nothing if on_received() came first.
     std::optional<awaited_ack> on_sent(delivery_number delivery);
-    /// Returns nothing if the report was requested only by request_receipts().
+    /// Returns the awaited_ack that was passed to settle(), or nothing if only request_receipts()
+    /// has asked for this report.
     std::optional<awaited_ack> on_received(delivery_number delivery);
     /// True until the broker has the settlements of all tasks that were handed back.
     bool awaits_return() const { return return_count_ > 0; }

@@ -27,7 +27,7 @@ class action_queue {
     }
 
     void wake_at(time_point due_at) { deadline_ = std::min(deadline_, due_at); }
-    /// True if `due_at` has come. If not, the scheduler is woken at that time.
+    /// True if `due_at` has come. If not, the scheduler is woken at `due_at`.
     bool is_due(time_point due_at, time_point now) {
         if (due_at > now)
             wake_at(due_at);

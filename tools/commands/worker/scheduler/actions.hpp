@@ -30,7 +30,7 @@ enum class destination {
 /// of its results.
 struct outgoing {
     destination to = destination::work_queue;
-    std::chrono::milliseconds retry_queue{0}; // identified by its delay
+    std::chrono::milliseconds retry_queue{0}; // the delay that identifies the retry queue
     std::uint64_t lost_runs = 0;
     /// Why the task failed, if it did.
     std::optional<run_result> failure = {};
@@ -39,17 +39,20 @@ struct outgoing {
     /// Empty if the task never started.
     std::optional<std::chrono::milliseconds> ran_for = {};
     std::optional<delay_note> delay = {};
-    /// If set, the copy is a delayed task that starts after this time. It may pass through further
-    /// retry queues after `retry_queue`.
+    /// If set, the copy is a delayed task that starts after this time. The copy may pass through
+    /// further retry queues after `retry_queue`.
     std::optional<std::chrono::milliseconds> starts_in = {};
 
     std::shared_ptr<const run_result> result = {}; // null for a copy of the task
-    std::size_t position = 0;                      // in run_output::next_tasks
-    unsigned refusal_count = 0;                    // kept by the outbox
-    std::size_t address = 0; // distinguishes queues with the same kind of destination
+    std::size_t position = 0;                      // the index in run_output::next_tasks
+    unsigned refusal_count = 0;                    // how often the broker has refused this message
+    /// Distinguishes queues with the same value of `to`: the index of the task's queue, or a hash
+    /// of the reply address.
+    std::size_t address = 0;
 };
 
-/// What the scheduler asks its driver to do. A comment names the input that reports the result.
+/// What the scheduler asks its driver to do. "Result:" names the scheduler function that the driver
+/// calls with the action's result.
 namespace action {
 
 // --- taking tasks
@@ -63,7 +66,8 @@ struct subscribe {
 /// Result: on_unsubscribed, after the last delivery.
 struct cancel {
     std::size_t consumer = 0;
-    /// The consumer still has credit, so the driver first waits until no delivery is in flight.
+    /// If true, the driver waits until no delivery is in flight before it cancels, because the
+    /// consumer still has credit.
     bool awaits_quiet = false;
 };
 /// Ask how many tasks are ready. Result: on_polled.
@@ -74,11 +78,11 @@ struct poll {
 struct fetch {
     std::size_t queue = 0;
     std::size_t count = 1;
-    /// The queue reports no tasks, but may be a quorum queue without a leader. The request can then
-    /// make the broker close the connection, so a probe must not use the connection that holds the
-    /// other tasks.
+    /// A probe is a fetch from a queue that reports no tasks, but may be a quorum queue without a
+    /// leader. A fetch from such a queue can make the broker close the connection, so a probe must
+    /// not use the connection that holds the other tasks.
     bool is_probe = false;
-    bool uses_consumer = false; // a temporary consumer; see consumer_uses
+    bool uses_consumer = false; // fetch through a temporary consumer; see consumer_uses
 };
 
 /// The worker takes no more tasks. This is only a notice: each consumer gets its own `cancel`.
@@ -129,7 +133,9 @@ struct lease {
     delivery_number task = 0;
     lease_operation operation = lease_operation::declare;
     std::string queue = {};
-    std::uint64_t turn = 0;             // the copy's number; take_oldest acks up to it
+    /// For `publish`, the sequence number of the new copy. `take_oldest` acknowledges the oldest
+    /// copy only if that copy's number is at most this value.
+    std::uint64_t turn = 0;
     std::vector<std::string> left = {}; // the queues to remove
     outgoing copy = {};
 };
@@ -140,7 +146,8 @@ struct delete_lease {
 
 } // namespace action
 
-/// A task_event has no result. The driver passes it to the log, the metrics and the lifecycle.
+/// A task_event has no result. The driver passes the event to the log, the metrics and the
+/// lifecycle.
 using any_action =
     std::variant<action::subscribe, action::cancel, action::poll, action::fetch, action::drain,
                  action::run, action::terminate, action::publish, action::settle, action::forget,

@@ -19,7 +19,8 @@ struct queue_capacity {
     std::uint64_t incoming = 0;  // tasks that are being fetched
     std::uint64_t run_limit = 0; // further runs that the breaker and prefetch share allow
     std::uint64_t batch_size = 1;
-    /// When the held tasks start even if their batch is not full; `never` if none is waiting.
+    /// The time at which the held tasks start even as a partial batch; `never` if no task is
+    /// waiting.
     time_point batch_due_at = never;
     /// The held tasks came from a pinned consumer, and must compete with the other queues for a
     /// slot.
@@ -29,13 +30,15 @@ struct queue_capacity {
     bool is_paused = false;
 };
 
-/// The worker's room for tasks at one moment. The held tasks have not been subtracted.
+/// The worker's room: how many more runs and tasks its limits allow at one moment. Tasks that the
+/// worker holds but has not started are not yet subtracted.
 struct capacity {
     std::uint64_t run_limit = 0;  // runs that the free slots and the rate allow
     std::uint64_t task_limit = 0; // tasks that --max-tasks allows
     std::chrono::milliseconds batch_wait{0};
     bool is_draining = false;
-    /// A slot is free, but the worker asks for a shared permit only once it knows of a task.
+    /// True if a slot is free, but no task is known to be ready. The worker asks for a shared
+    /// permit only once it knows of a task.
     bool awaits_backlog = false;
     bool is_rate_bound = false; // a rate limit leaves several slots idle
     bool has_lease = false;

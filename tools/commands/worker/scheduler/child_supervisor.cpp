@@ -7,10 +7,12 @@ namespace taskwire::tools::scheduling {
 
 namespace {
 
-/// A deadlock check reads /proc, so short tasks are never checked, and long tasks rarely.
+/// The bounds of the growing pause before each deadlock check. A check reads /proc, so short tasks
+/// are never checked, and long tasks rarely.
 constexpr std::chrono::milliseconds deadlock_pause_min{200};
 constexpr std::chrono::seconds deadlock_pause_max{30};
-/// An answer may still be in the pipe, so a second check must agree.
+/// The pause before a second check, which must confirm a suspected deadlock because the child's
+/// answer may still be in the pipe.
 constexpr std::chrono::milliseconds deadlock_recheck_pause{100};
 /// A new child counts as healthy once it has lived twice as long as the failed child, plus this
 /// margin.
@@ -44,8 +46,9 @@ bool child_supervisor::is_failing_to_start(time_point now) const {
            (!child_ || now - child_->started_at < 2 * *failed_lifetime_ + recovery_margin);
 }
 
-/// Starts a child, retires it or sends it the request, as the state requires. A run does not wait
-/// for `restart_at_`, because the scheduler has its own backoff before it starts a run again.
+/// Starts a child, closes the stdin of a child that must exit, or sends the run's request, as the
+/// state requires. A run does not wait for `restart_at_`, because the scheduler has its own backoff
+/// before it starts a run again.
 void child_supervisor::update(time_point now) {
     if (!child_ && (run_ || (keeps_child_ && now >= restart_at_))) {
         child_ = child_state{now};
@@ -110,8 +113,8 @@ void child_supervisor::abort_run(time_point now) {
 
 // --- inputs
 
-/// The answer of a child that is being terminated is ignored, just as the exit status of a
-/// terminated command is.
+/// The answer of a child that is being terminated is ignored, like the exit status of a terminated
+/// command.
 void child_supervisor::on_answer(bool is_well_formed, time_point now) {
     if (!child_ || !run_ || child_->is_terminated)
         return;
@@ -189,7 +192,7 @@ void child_supervisor::on_exit(bool has_read_request, bool is_success, time_poin
     if (is_read || (is_offered && fault == child_fault::aborted))
         end_run(fault, now);
     else if (!has_left_in_order && !is_offered && is_success && !child.is_terminated)
-        restart_at_ = never; // this command exits when idle, so the next run starts it
+        restart_at_ = never; // the command exits when idle; restart it only for a run
     else if (!has_left_in_order || fault == child_fault::start_timed_out)
         fail_start(fault, child.started_at, now);
     else if (run_)
@@ -243,7 +246,8 @@ void child_supervisor::terminate(child_state& child, child_fault fault) {
 
 void child_supervisor::end_run(std::optional<child_fault> fault, time_point now) {
     const time_point start = run_ && run_->stage != run_stage::queued ? run_->unread_at : now;
-    // Both ends are rounded, so that runs of less than a millisecond add up to the right time.
+    // The start and the end are rounded rather than the duration, so that runs of less than a
+    // millisecond add up to the right time.
     using std::chrono::floor;
     actions_.emplace_back(child_action::end_run{
         fault, floor<std::chrono::milliseconds>(now) - floor<std::chrono::milliseconds>(start)});

@@ -39,7 +39,8 @@ enum class child_fault {
     aborted, // the scheduler has terminated the run
 };
 
-/// What the supervisor asks its driver to do. A comment names the input that reports the result.
+/// What the supervisor asks its driver to do. "Result:" names the supervisor function that the
+/// driver calls with the action's result.
 namespace child_action {
 
 /// Result: on_exit, even if the child cannot be started.
@@ -77,20 +78,20 @@ using any_child_action =
                  child_action::end_run, child_action::fail_start>;
 
 /// Decides when the long-lived child of one slot starts and ends, and whether its end counts
-/// against a task. A slot has at most one child, so a replacement waits for the old one to exit.
-/// It has no I/O and no clock; its driver works like the scheduler's.
+/// against a task. A slot has at most one child, so a replacement waits for the old child to exit.
+/// The supervisor has no I/O and no clock, and is driven in the same way as the scheduler.
 /// *Thread safety*: none.
 class child_supervisor {
   public:
-    /// The worker gives up after this many consecutive failed starts. That takes seconds if the
-    /// command has never worked. Otherwise it takes minutes, because a service that the command
-    /// needs may come back.
+    /// The worker gives up after this many consecutive failed starts. The first limit applies if
+    /// the command has never worked, and is reached in seconds. The second limit applies otherwise,
+    /// and is reached only after minutes, because a service that the command needs may come back.
     static constexpr unsigned first_start_count_max = 4;
     static constexpr unsigned later_start_count_max = 15;
     /// An idle child that has lived this long counts as successfully started.
     static constexpr std::chrono::minutes start_time_max{1};
-    /// A child that has closed its stdin or stdout is probably exiting. It gets this long to do so,
-    /// because its exit status is the better error message.
+    /// A child that has closed its stdin or stdout is probably exiting. The child gets this long to
+    /// exit, because its exit status makes a better error message than the closed pipe.
     static constexpr std::chrono::seconds exit_grace{1};
 
     explicit child_supervisor(const child_limits& limits) : limits_(limits) {}
@@ -107,9 +108,10 @@ class child_supervisor {
     void drain(time_point now);
     /// Replaces the child as soon as it has no run.
     void recycle(time_point now);
-    /// Ends the child for good. There must be no run.
+    /// Ends the child for good, by closing its stdin or, if `is_hurried`, by terminating it at
+    /// once. No run may be in progress.
     void close(bool is_hurried, time_point now);
-    /// The run ends with exactly one end_run or fail_start action.
+    /// Starts a run, which ends with exactly one end_run or fail_start action.
     void start_run(time_point now);
     void abort_run(time_point now);
 
@@ -140,7 +142,7 @@ class child_supervisor {
         bool is_terminated = false;
         bool is_exiting = false;
         time_point terminate_at = never;
-        child_fault fault = child_fault::exited; // why the child is terminated, if it is
+        child_fault fault = child_fault::exited; // the reason for terminating the child
     };
     enum class run_stage { queued, sent, read };
     struct run_state {

@@ -66,7 +66,8 @@ void consumer_set::plan_queue(std::size_t queue, const capacity& room, bool is_c
                                                     batches_for(taken, queue_room.batch_size));
     std::uint64_t credit_left =
         std::min(free_count * queue_room.batch_size, saturating_sub(room.task_limit, taken));
-    // Credit that the broker already has comes first, because it is not safe to withdraw.
+    // Assign the room first to consumers that still have credit at the broker, because credit is
+    // not safe to withdraw.
     for (const bool is_full : {false, true}) {
         for (std::size_t number = group.first; number < group.first + group.count; ++number) {
             const consumer_state& each = consumers_[number];
@@ -84,7 +85,8 @@ void consumer_set::plan_queue(std::size_t queue, const capacity& room, bool is_c
     for (std::size_t number = group.first; number < group.first + group.count; ++number) {
         consumer_state& each = consumers_[number];
         // A consumer subscribes again only once all its settlements are sent, because task_history
-        // takes its next delivery as proof that the broker has received them.
+        // takes the consumer's next delivery as proof that the broker has received those
+        // settlements.
         const bool is_free =
             each.phase == consumer_phase::idle && each.unsettled + each.settling == 0;
         if (!is_free || !is_connected || !is_usable(number))
@@ -118,9 +120,9 @@ bool consumer_set::is_usable(std::size_t consumer) const {
 bool consumer_set::spare_one(bool may_cost_slot) {
     if (has_spared_one_ || usable_count(0) < 2)
         return false;
-    // The last remaining consumer takes over the slot by doubling its prefetch. That needs a
-    // cancel, which is unsafe for a queue's only pinned consumer. It also needs room for two tasks
-    // at once, which a rate limit does not give.
+    // The last remaining consumer takes over the slot by doubling its prefetch. Doubling needs a
+    // cancel, which is unsafe for a queue's only pinned consumer. Doubling also needs room for two
+    // tasks at once, which a rate limit does not give.
     const std::size_t last = usable_count(0) - 2;
     if ((last > 0 || pin_of(queues_.front().access) == nullptr) &&
         options_.rate.interval.count() == 0)

@@ -11,10 +11,11 @@
 
 namespace taskwire::tools::scheduling {
 
-/// Keeps the credit of a worker's consumers within its room. An acknowledgement lets the broker
-/// deliver another task; if there is no room for that, the consumer is cancelled just before the
-/// acknowledgement. At that moment its prefetch is used up, so no delivery can cross the cancel,
-/// and a single active consumer has finished its task.
+/// Keeps the credit of a worker's consumers within the worker's room for tasks. An acknowledgement
+/// lets the broker deliver another task; if there is no room for that task, the consumer is
+/// cancelled just before the acknowledgement. At that moment the consumer's prefetch is used up, so
+/// no delivery can be in flight during the cancel, and a single active consumer has finished its
+/// task.
 /// *Lifetimes*: the constructor's arguments are borrowed. *Thread safety*: none.
 class consumer_set {
   public:
@@ -23,8 +24,8 @@ class consumer_set {
     void set_access(std::size_t queue, const queue_access& access) {
         queues_[queue].access = access;
     }
-    /// While `is_lent`, only a consumer that its queue needs is kept, which frees the other
-    /// channels.
+    /// While `is_lent` is true, all consumers except a pinned consumer are cancelled, which frees
+    /// their channels.
     void lend_channel(bool is_lent) { is_lending_ = is_lent; }
     bool spare_one(bool may_cost_slot);
     bool is_spared(std::size_t consumer) const {
@@ -57,7 +58,8 @@ class consumer_set {
     /// True while a halted queue still has a consumer to cancel whose deliveries are probably in
     /// flight.
     bool is_halting(const capacity& room) const;
-    /// True if a single active consumer is full, and the next plan() could cancel it.
+    /// True if a single active consumer has used up its prefetch, and the next plan() could cancel
+    /// the consumer.
     bool may_hand_over() const;
     bool is_full(std::size_t consumer) const { return consumers_[consumer].is_full(); }
     bool is_cancelling() const;
@@ -72,13 +74,14 @@ class consumer_set {
         std::size_t prefetch = 1;
         std::size_t unsettled = 0;
         std::size_t settling = 0; // acknowledgements that are decided but not yet sent
-        /// Deliveries are probably in flight, so even a drain waits for them before it cancels.
+        /// Deliveries are probably in flight, so even a drain waits for them before cancelling this
+        /// consumer.
         bool expects_deliveries = false;
 
         std::size_t credit() const { return saturating_sub(prefetch, unsettled); }
         bool is_listening() const { return phase == consumer_phase::subscribed && credit() > 0; }
-        /// True if the prefetch is used up in the broker's view, which lacks the unsent
-        /// settlements.
+        /// True if the prefetch is used up in the broker's view, where a delivery counts until its
+        /// settlement is sent.
         bool is_full() const { return unsettled + settling >= prefetch; }
     };
     struct queue_state {

@@ -67,12 +67,14 @@ void scheduler::admit(task& held_task) {
     task_facts& facts = held_task.facts;
     enter(held_task, state::waiting{now_});
     if (facts.delay.note)
-        facts.delay.note = delay_note{}; // later copies are due, whatever a worker's clock says
+        // Mark later copies of the task as due, whatever another worker's clock says.
+        facts.delay.note = delay_note{};
     if (!facts.lease.empty())
         leases_.remove(facts.lease, now_);
     if (settle_if_known(held_task))
         return;
-    // A worker that may not publish would requeue the task, and could receive it again at once.
+    // A cancelled task goes to the failed queue, unless the worker is exiting and may not publish.
+    // Such a worker would requeue the task, and could receive it again at once.
     if (facts.is_cancelled && !(drain_.returns_held_tasks && outbox_.is_forbidden()))
         return end_cancelled(held_task, {});
     held_task.crashes = history_.count_crashes(facts);
@@ -129,7 +131,8 @@ bool scheduler::settle_if_known(task& held_task) {
     active.claim = task_claim;
     actions_.wake_at(next_timer(active).at);
     leave_state(held_task);
-    // The driver must not forget the delivery, because it now settles the active task.
+    // The driver must not forget the delivery, because the active task is now settled through this
+    // delivery.
     tasks_.erase(task_claim.delivery);
     return true;
 }

@@ -7,9 +7,9 @@
 
 namespace taskwire::tools::scheduling {
 
-/// Starts waiting tasks, and returns true if any has started. `has_planned` is false until the
-/// poller has planned in this update. Until then, partial batches and tasks that need a turn keep
-/// waiting.
+/// Starts waiting tasks, and returns true if any task has started. `has_planned` is false until
+/// this update() has called poller::plan(). While `has_planned` is false, partial batches keep
+/// waiting, as do tasks that must compete for a slot; see needs_turn().
 bool scheduler::dispatch(bool has_planned) {
     bool has_started = false;
     while (task* const next = next_to_start(has_planned)) {
@@ -50,8 +50,9 @@ bool scheduler::may_start(const task& first, bool has_planned) {
         return false;
     if (!first.is_counted && queue_entry.awaits_pause_check)
         return false;
-    // If this task kills the worker again, it must be among the first that the broker redelivers;
-    // see crash_evidence. So the broker must first have received the settlements of earlier tasks.
+    // Wait until the broker has received the settlements of earlier tasks. If this task crashes the
+    // worker again, the task must be among the first that the broker redelivers, or the crash may
+    // not be counted; see crash_evidence.
     if (options_.prefetches() && first.may_have_crashed() &&
         (!acks_.request_receipts() || is_handing_back()))
         return false;
@@ -195,8 +196,8 @@ bool scheduler::needs_turn(std::size_t queue) const {
 
 // --- tasks that cannot stay
 
-/// Returns the running suspect, or else the first waiting one; see `suspects_`. A running suspect
-/// that has lost its claim does not count, because the consumers must stay to receive its
+/// Returns the running suspect, or else the first waiting suspect; see `suspects_`. A running
+/// suspect that has lost its claim does not count, because the consumers must stay to receive its
 /// redelivery.
 task* scheduler::find_suspect() {
     task* waiting = nullptr;
@@ -225,11 +226,12 @@ bool scheduler::is_surplus(const task& held_task) const {
     return drain_.stopped_at || drain_.is_aborted || (!may_stay && held_task.is_held_by_broker());
 }
 
-/// Hands back the tasks that may not start because of a drain or a pause, and those that would be
-/// redelivered if a suspect crashed the worker.
+/// Hands back the tasks that may not start because of a drain or a pause, and the tasks that would
+/// be redelivered if a suspect crashed the worker.
 void scheduler::hand_back_surplus() {
     const task* const suspect = find_suspect();
-    // If a run killed the worker during a hand-back, all prefetched tasks would be duplicated.
+    // With a prefetch, tasks are handed back for a suspect only while nothing runs. If a run
+    // crashed the worker during the hand-back, all prefetched tasks would be duplicated.
     const bool clears_way = suspect != nullptr && consumers_.is_quiet(room_) &&
                             (!options_.prefetches() || slots_.busy_count() == 0);
     if ((!drain_.is_on && !clears_way && !is_any_paused()) || awaits_quiet())

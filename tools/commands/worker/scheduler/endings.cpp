@@ -9,7 +9,8 @@ namespace taskwire::tools::scheduling {
 
 namespace {
 
-/// A task has at most this many chained tasks, for the next queue, in the outbox at a time.
+/// A task has at most this many of its chained tasks (the tasks for the next queue) in the outbox
+/// at a time.
 constexpr std::size_t chained_window = 256;
 /// The memory limit for the unconfirmed results of all tasks that have left their slots.
 constexpr std::size_t unconfirmed_bytes_max = std::size_t{16} << 20U;
@@ -22,8 +23,9 @@ constexpr std::chrono::milliseconds unconfirmed_time_max{200};
 
 // --- into the outbox
 
-/// The task is acknowledged once the broker has confirmed `copies` and its results. Until then it
-/// counts towards the prefetch, so a broker that accepts nothing slows the worker down.
+/// The task is acknowledged once the broker has confirmed `copies` and the task's results. Until
+/// that moment the task counts towards the prefetch, so a broker that accepts nothing slows the
+/// worker down.
 void scheduler::complete(task& held_task, task_end end, run_result result,
                          std::vector<outgoing> copies) {
     state::completing attempt{held_task.slot(), end, std::move(result), !copies.empty()};
@@ -43,10 +45,10 @@ void scheduler::complete(task& held_task, task_end end, run_result result,
             is_hurried ? deadlines_after_stop() : outbox::deadlines{});
 }
 
-/// With a prefetch, a finished task may free its slot before its results are confirmed. It keeps
-/// the slot if the next task's results could overtake its chained tasks. It also keeps the slot if
-/// it or a later delivery may have crashed a worker, because the next crash must then be traced to
-/// the right task; see crash_evidence.
+/// With a prefetch, a finished task may free its slot before its results are confirmed. The task
+/// keeps the slot if the next task's results could overtake this task's chained tasks. The task
+/// also keeps the slot if this or a later delivery may have crashed a worker, because the next
+/// crash must then be traced to the right task; see crash_evidence.
 bool scheduler::may_leave_slot(const task& held_task, const state::completing& attempt) const {
     const auto& output = attempt.result.output;
     return options_.prefetches() && attempt.end.outcome == task_outcome::done && output &&
@@ -56,7 +58,7 @@ bool scheduler::may_leave_slot(const task& held_task, const state::completing& a
 }
 
 /// A task whose results are refused or held up occupies a slot again. Otherwise the worker would
-/// run all prefetched tasks, and a stop would repeat them.
+/// run all prefetched tasks, and after a stop they would all run again.
 void scheduler::stall(task& held_task) {
     auto* const attempt = std::get_if<state::completing>(&held_task.state);
     if (attempt == nullptr || std::exchange(attempt->stalls_at, never) == never)
@@ -179,9 +181,9 @@ void scheduler::publish_results(task& held_task, state::completing& attempt,
     publish(held_task, std::move(messages), time_limits);
 }
 
-/// A task that has succeeded fails instead, so that it is kept in the failed queue. A task that has
-/// already failed sends its reply again without the output, or gives up the reply if there was no
-/// output to leave out.
+/// Handles a result that the broker has refused for good. A task that has succeeded fails instead,
+/// so that it is kept in the failed queue. A task that has already failed sends its reply again
+/// without the output, or gives up the reply if there was no output to leave out.
 void scheduler::on_result_refused(task& held_task, state::completing& attempt,
                                   outbox::deadlines time_limits) {
     if (attempt.end.outcome == task_outcome::done) {
@@ -215,7 +217,7 @@ void scheduler::on_postponed(task& held_task, bool is_confirmed) {
 
 void scheduler::on_returned(task& held_task, bool is_confirmed) {
     held_task.crashes.is_local =
-        held_task.crashes.is_local && !is_confirmed; // the copy has the count
+        held_task.crashes.is_local && !is_confirmed; // a confirmed copy carries the count
     if (const auto task_claim = std::exchange(held_task.claim, std::nullopt))
         settle(*task_claim, !is_confirmed, return_ack{});
     end_lease(held_task, is_confirmed ? leases::aim::end : leases::aim::leave);
@@ -224,7 +226,7 @@ void scheduler::on_returned(task& held_task, bool is_confirmed) {
 
 // --- the acknowledgement
 
-/// Ends a task that has had a slot. It is acknowledged, handed back, or left to the broker.
+/// Ends a task that has had a slot. The task is acknowledged, handed back, or left to the broker.
 void scheduler::finish(task& held_task, task_end end, std::optional<int> exit_status) {
     leave_slot(held_task);
     outbox_.remove(held_task.number);
@@ -284,7 +286,8 @@ void scheduler::settle(const claim& task_claim, bool requeues, std::optional<awa
         acks_.forget(task_claim.delivery);
 }
 
-/// The task is done, but will be delivered again. Returns true if the worker will recognize it.
+/// Records a task that is done, but will be delivered again. Returns true if the worker will
+/// recognize the redelivery.
 bool scheduler::remember_finished(const task_name& name, bool may_be_settled) {
     const bool is_known = name.identity.is_certain() && !drain_.is_on;
     if (is_known) {
@@ -311,8 +314,8 @@ void scheduler::on_ack_sent(delivery_number delivery, bool is_sent, bool may_be_
     if (remember_finished(ack.task, may_be_settled))
         return;
     emit(ack.task, {.kind = event_kind::ack_lost});
-    // If the broker closes a channel that has no consumer, only the failed acknowledgement shows
-    // it.
+    // Record the consumer timeout as a crash here: if the broker closes a channel that has no
+    // consumer, the failed acknowledgement is the only sign of the timeout.
     if (ack.lost_runs > 0)
         history_.record_crashes(ack.task.identity, ack.lost_runs);
 }

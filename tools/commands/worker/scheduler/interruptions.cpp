@@ -20,7 +20,7 @@ void scheduler::void_claim(task& held_task) {
 }
 
 /// Drops the claims whose origin `are_lost` selects; the broker redelivers their tasks. Tasks that
-/// have not started are removed, and the others are passed to `on_active`.
+/// have not started are removed, and the other tasks are passed to `on_active`.
 void scheduler::void_claims(const std::function<bool(const origin&)>& are_lost,
                             const std::function<void(task&)>& on_active) {
     send_settlements(); // pending settlements must fail before their tasks are redelivered
@@ -47,7 +47,8 @@ void scheduler::on_claim_lost(task& held_task) {
 }
 
 /// Fetches the redeliveries of tasks that have lost their claims; see redelivery_search. This is
-/// needed only during a drain or under a shared limit. Otherwise they arrive like any other task.
+/// needed only during a drain or under a shared limit. Otherwise the redeliveries arrive like any
+/// other task.
 void scheduler::fetch_redeliveries() {
     const bool has_shared_limit = !options_.shared_limits.empty();
     for (std::size_t queue = 0; queue < queues_.size(); ++queue) {
@@ -136,8 +137,8 @@ void scheduler::on_connection_ended(time_point now) {
     update();
 }
 
-/// Ends the task with `outcome`, and terminates its run if it has one. If one of its messages is in
-/// flight, the outbox first waits briefly for the confirm.
+/// Ends the task with `outcome`, and terminates the run if the task is running. If one of the
+/// task's messages is in flight, the outbox first waits briefly for the confirm.
 void scheduler::abandon(task& held_task, task_outcome outcome) {
     if (held_task.abandoned_as)
         return;

@@ -5,7 +5,7 @@
 
 namespace taskwire::tools::scheduling {
 
-/// The broker is about to take the task back, and would count that as a crash.
+/// The broker is about to take the task back, and the redelivery would count as a crash.
 void scheduler::on_ack_deadline(task& held_task, claim& task_claim) {
     if (task_claim.is_extendable && has_unlimited_timeout_) {
         task_claim.renew_at = never;
@@ -62,8 +62,8 @@ void scheduler::on_lease_answer(std::uint64_t lease, const lease_answer& answer,
     update();
 }
 
-/// If the acknowledgement could not be sent, the broker redelivers the original, as after any loss
-/// of a channel.
+/// If the acknowledgement could not be sent, the broker redelivers the original message, as after
+/// any loss of a channel.
 void scheduler::on_original_acknowledged(std::uint64_t lease, bool is_sent) {
     task* const held_task = task_of_lease(lease);
     if (held_task == nullptr)
@@ -74,7 +74,8 @@ void scheduler::on_original_acknowledged(std::uint64_t lease, bool is_sent) {
     on_claim_lost(*held_task);
 }
 
-/// Once the broker has the acknowledgement, the task can only come again from an expired lease.
+/// Once the broker has received the acknowledgement of the original message, the task can be
+/// delivered again only if its lease expires.
 void scheduler::on_original_settled(std::uint64_t lease, bool is_certain) {
     if (const task* const held_task = task_of_lease(lease)) {
         leases_.set_has_original(lease, !is_certain);

@@ -11,7 +11,8 @@ void lost_deliveries::on_delivery(const task_facts& task, time_point now) {
     if (!task.is_again || !ids_.contains(task.id))
         return;
     forget();
-    awaited_until_ = now + idle_watch::return_time_max; // for the other channels' redeliveries
+    // The redeliveries from the connection's other channels may arrive a little later.
+    awaited_until_ = now + idle_watch::return_time_max;
 }
 
 void lost_deliveries::on_answer() {
@@ -22,7 +23,9 @@ void lost_deliveries::on_answer() {
 void lost_deliveries::on_disconnected(std::set<std::string> held_ids, time_point now) {
     if (std::exchange(link_, link_state::settled) == link_state::settled)
         return;
-    // After two lost connections, a redelivery from one proves nothing about the other.
+    // If the deliveries of an earlier lost connection are still awaited, keep no ids, so that no
+    // redelivery ends the wait. A redelivery from one lost connection does not prove that the
+    // broker has also requeued the deliveries of the other connection.
     ids_ = !have_returned_ && are_awaited(now) ? std::set<std::string>{} : std::move(held_ids);
     ids_.erase("");
     awaited_until_ = never;

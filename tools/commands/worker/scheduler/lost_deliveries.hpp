@@ -12,10 +12,10 @@ namespace taskwire::tools::scheduling {
 /// Decides for one queue how long the deliveries of a lost connection may still come back.
 ///
 /// A lost connection is assumed to have had unsettled deliveries, unless the broker has answered
-/// the idle worker since the last delivery. The worker cannot go by its own tasks, because a frozen
-/// node also swallows acknowledgements and deliveries. The broker requeues all deliveries of a node
-/// together, so the first redelivery ends the wait. If other workers receive the redeliveries, only
-/// `wait_max` ends it.
+/// the idle worker since the last delivery. The tasks that the worker holds are no proof, because a
+/// frozen node also loses acknowledgements and deliveries. The broker requeues all deliveries of a
+/// node together, so the first redelivery ends the wait. If other workers receive the redeliveries,
+/// the wait lasts for `wait_max`.
 /// *Thread safety*: none.
 class lost_deliveries {
   public:
@@ -30,12 +30,12 @@ class lost_deliveries {
     /// `held_ids` are the ids of the tasks that the worker holds.
     void on_disconnected(std::set<std::string> held_ids, time_point now);
     void on_reconnected(time_point now);
-    /// Ends the wait for the losses so far.
+    /// Stops waiting for the deliveries of all connections that were lost so far.
     void forget();
 
     // --- state
     bool are_awaited(time_point now) const { return now < awaited_until_; }
-    /// False from a loss until the first redelivery.
+    /// False from the loss of a connection until the first redelivery.
     bool have_returned() const { return have_returned_; }
 
   private:

@@ -16,13 +16,14 @@ namespace taskwire::tools::scheduling {
 
 /// How often a worker asks about queues from which it fetches; see poller.
 struct poll_intervals {
-    /// While nothing is ready, the pause between polls grows to this.
+    /// While no task is ready, the pause between polls grows up to this limit.
     std::chrono::milliseconds idle{250};
-    /// Without room the worker still polls at this interval, to notice a deleted queue.
+    /// A worker that has no room for a task still polls at this interval, to notice a deleted
+    /// queue.
     std::chrono::milliseconds busy{2'000};
     /// The interval between probes of a queue that reports no tasks; see action::fetch. A probe
-    /// also keeps the queue from expiring. It needs the control connection, which should be closed
-    /// for most of the time.
+    /// also keeps the queue from expiring. The interval is long because a probe needs the control
+    /// connection, which should be closed for most of the time.
     std::chrono::milliseconds probe{30'000};
     /// At this interval a worker with a spare slot subscribes briefly to an empty queue, because a
     /// federated queue pulls from its upstream only for a consumer.
@@ -39,12 +40,14 @@ struct scheduler_options {
     std::size_t prefetch = 1;
     /// A worker with a single queue divides the prefetch among this many consumers.
     std::size_t consumer_count = 1;
-    /// A slot is only a place in an output buffer, so the worker may keep all of them filled.
+    /// True if tasks are printed rather than run. A slot is then only a place in the output buffer,
+    /// so the worker may keep all slots filled.
     bool has_buffer_slots = false;
-    std::chrono::milliseconds batch_wait{0}; // for a batch that is not full
+    /// How long a partial batch waits for more tasks.
+    std::chrono::milliseconds batch_wait{0};
 
     std::vector<std::uint32_t> weights = std::vector<std::uint32_t>(1, 1); // one for each queue
-    bool is_strict = false; // the order of the queues counts, not their weights
+    bool is_strict = false; // --strict: serve the queues in order, and ignore their weights
     /// --poll: the worker keeps no consumer on an empty queue, unless that queue needs one.
     bool always_polls = false;
     std::uint64_t seed = 0; // decides which queue has the first turn
@@ -57,7 +60,8 @@ struct scheduler_options {
     std::uint64_t breaker_threshold = 20; // consecutive failures; 0 turns the breaker off
     /// If false, the breaker counts only failures that suggest a broken command; see task_end.
     bool counts_every_failure = false;
-    /// A run can crash the worker, so a task that is one crash away from its limit runs alone.
+    /// If true, a task that is one crash away from its crash limit runs alone, because the run
+    /// could crash the worker and interrupt other tasks.
     bool isolates_suspects = true;
 
     /// The broker's consumer timeout.
@@ -65,8 +69,9 @@ struct scheduler_options {
     long_run_policy long_runs = long_run_policy::lease;
     std::chrono::milliseconds lease_time{std::chrono::minutes{10}};
 
-    bool kills_on_loss = false;     // --on-lost kill
-    bool has_drain_timeout = false; // that timeout then replaces the outbox's limits after a stop
+    bool kills_on_loss = false; // --on-lost kill
+    /// If true, the drain timeout replaces the outbox's own time limits after a stop signal.
+    bool has_drain_timeout = false;
     /// If true, the rate limits count a run from scheduler::on_run_started(), not from action::run.
     bool awaits_run_starts = false;
 
@@ -88,8 +93,8 @@ struct scheduler_options {
         return rate.interval.count() > 0 || task_count_max || !shared_limits.empty();
     }
     bool has_several_queues() const { return queue_count() > 1; }
-    /// True if a free slot alone does not justify giving a queue credit, so tasks are normally
-    /// fetched.
+    /// True if the worker normally fetches tasks instead of keeping consumers, because a free slot
+    /// alone does not mean that the next task of a given queue may start.
     bool fetches_on_demand() const {
         return always_polls || has_several_queues() || !shared_limits.empty();
     }

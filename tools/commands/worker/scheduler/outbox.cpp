@@ -11,7 +11,8 @@ namespace {
 /// One refusal is not final, because a queue also refuses messages briefly while its node stops.
 constexpr unsigned refusal_count_max = 3;
 /// Each confirm releases this many messages from the backlog, so the rate doubles with each round
-/// trip. Sending all at once would be wasteful: a full queue may have room for only a few.
+/// trip. Sending the whole backlog at once would be wasteful: a full queue may have room for only a
+/// few.
 constexpr std::size_t retries_per_confirm = 2;
 
 } // namespace
@@ -44,7 +45,8 @@ time_point outbox::gives_up_at(const entry& owner) const {
 }
 
 /// Each task has a separate backlog for its `refused` messages. In a shared backlog, the confirms
-/// of other tasks would trigger retries and use up the few tries at once.
+/// of other tasks would trigger retries and quickly use up the refusal_count_max tries of a refused
+/// message.
 outbox::backlog_key outbox::key_of(delivery_number task, const outgoing& message) {
     return {message.to, message.address, message.retry_queue, message.refusal_count > 0 ? task : 0};
 }

@@ -12,7 +12,7 @@
 namespace taskwire::tools::scheduling {
 
 enum class publish_result {
-    confirmed,      // and not returned: a queue has the message
+    confirmed,      // confirmed and not returned, so a queue has the message
     failed,         // another try may succeed
     refused,        // the broker will probably never accept this message, but accepts others
     undeliverable,  // like `refused`, but no further try is made
@@ -68,7 +68,7 @@ class outbox {
     struct entry {
         deadlines until;
         std::size_t unconfirmed_count = 0;
-        std::size_t in_flight_count = 0; // the others are in a backlog
+        std::size_t in_flight_count = 0; // the other unconfirmed messages are in a backlog
         bool is_redirected = false;
         bool is_refused = false;
     };
@@ -91,7 +91,7 @@ class outbox {
 
     action_queue& actions_;
     std::map<delivery_number, entry> entries_;
-    std::map<std::uint64_t, action::publish> in_flight_; // by number
+    std::map<std::uint64_t, action::publish> in_flight_; // by action::publish::number
     std::map<backlog_key, backlog> backlogs_;
     std::uint64_t last_number_ = 0;
     time_point confirmed_at_ = {};

@@ -10,21 +10,23 @@ namespace taskwire::tools::scheduling {
 
 namespace {
 
-/// All workers of a limit, of whatever release, must agree on this.
+/// The most permits into which a rate is divided. All workers that share a limit must use the same
+/// value, whatever their release.
 constexpr std::uint64_t rate_permits_max = 32;
-/// A cap is needed because the permits of a burst pile up while the broker accepts no records.
+/// The most permits that one worker holds. A cap is needed because the permits of a burst pile up
+/// while the broker accepts no records of starts; see permit_limit::records_starts().
 constexpr std::uint64_t held_permits_max = 1'000;
 constexpr std::uint64_t candidates_max = 8;
 /// An unused permit is kept this long for the next task.
 constexpr std::chrono::milliseconds permit_idle_max{100};
 constexpr std::chrono::hours renewal_interval{1};
 constexpr std::chrono::seconds line_interval{1};
-/// The mean gap between the attempts of all waiting workers together, and the bounds for the mean
-/// pause of one worker.
+/// The mean gap between attempts to acquire a permit, over all waiting workers together, and the
+/// bounds for the mean pause of one worker.
 constexpr std::chrono::milliseconds attempt_gap{60};
 constexpr std::chrono::milliseconds attempt_pause_min{100};
 constexpr std::chrono::seconds attempt_pause_max{10};
-/// A slower answer is an outlier, and does not predict the next round trip.
+/// An answer that takes longer than this is an outlier, and does not predict the next round trip.
 constexpr std::chrono::seconds round_trip_max{1};
 /// Workers do not try to space their starts closer than this, because acquiring a permit takes too
 /// long.
@@ -90,8 +92,8 @@ void permit_pool::end_runs(std::uint64_t running, time_point now) {
         std::ranges::find(permits_, never, &permit::free_at)->free_at = now;
 }
 
-/// Marks the free permits that are unused or owed to other workers. Permits for tasks that the
-/// worker has already taken are kept.
+/// Marks free permits for release if they are unused, or if a waiting worker should get them next.
+/// Permits for tasks that the worker has already taken are kept.
 void permit_pool::retire(const permit_demand& demand, time_point now) {
     const time_point soon = now + rate_limiter::lead;
     std::uint64_t spare = saturating_sub(count_free(soon), demand.taken);
@@ -145,8 +147,8 @@ time_point permit_pool::unrecorded_until(time_point now) const {
     return result;
 }
 
-/// A burst's permit is released once its start is recorded. The single permit of a slow rate is
-/// kept, so that the next start need not wait for the broker.
+/// Under a limit with a burst, a permit is released once the broker has recorded the task's start.
+/// The single permit of a slow rate is kept, so that the next start need not wait for the broker.
 void permit_pool::on_recorded(time_point period_end) {
     const auto recorded = std::ranges::find(permits_, period_end, &permit::free_at);
     if (recorded == permits_.end())
@@ -181,8 +183,9 @@ time_point permit_pool::request_at() const {
     return std::min({line_due_at(), missing_count_ > 0 ? attempt_at_ : never, renew_at_});
 }
 
-/// A worker with permits counts the waiting line regularly. A worker that only waits counts it no
-/// more often than it tries for a permit.
+/// Returns when to count the workers that wait for a permit (the waiting line). A worker with
+/// permits counts the line regularly. A worker that only waits counts the line no more often than
+/// it tries for a permit.
 time_point permit_pool::line_due_at() const {
     if (!permits_.empty() || is_in_line_ != is_waiting())
         return line_stale_at_;
@@ -252,8 +255,8 @@ void permit_pool::on_answer(std::uint64_t number, time_point now) {
     }
 }
 
-/// After a failure, the worker reclaims its occupied permits without checking the limit. They must
-/// therefore not start another run.
+/// After a failure, the worker reclaims its occupied permits without checking the limit. Those
+/// permits must therefore not be used for another run.
 void permit_pool::on_failure(time_point now) {
     std::erase_if(permits_, [now](const permit& each) { return each.free_at <= now; });
     for (permit& each : permits_)
@@ -268,9 +271,9 @@ void permit_pool::on_failure(time_point now) {
 
 // --- acquiring permits
 
-/// An attempt starts with a count, which is cheaper than subscribing and does not disturb the
-/// attempts of other workers. Waiting workers try for one permit each, so that they can all
-/// succeed.
+/// An attempt to acquire permits starts by counting the taken permits, which is cheaper than
+/// subscribing and does not disturb the attempts of other workers. Waiting workers try for one
+/// permit each, so that they can all succeed.
 void permit_pool::on_first_count(std::uint64_t taken, time_point now) {
     const std::uint64_t available = std::max<std::uint64_t>(
         saturating_sub(limit_.count + dead_count_, taken), now >= roll_call_at_ ? 1 : 0);
@@ -282,9 +285,9 @@ void permit_pool::on_first_count(std::uint64_t taken, time_point now) {
         end_attempt(taken, now);
 }
 
-/// Returns true if the attempt is put off because the count has grown, which means that another
-/// worker has just started a task. Waiting for about an interval spreads the permits of a rate over
-/// its period, and later starts keep that spacing.
+/// Returns true if the attempt is put off because the number of taken permits has grown, which
+/// means that another worker has just started a task. Waiting for about an interval spreads the
+/// permits of a rate over its period, and later starts keep that spacing.
 bool permit_pool::gives_way(std::uint64_t taken, time_point now) {
     const std::uint64_t others = saturating_sub(taken, candidate_count_);
     const bool has_grown = others > std::exchange(last_count_, taken);
@@ -312,7 +315,7 @@ void permit_pool::on_roll_call(std::uint64_t live, time_point now) {
     roll_call_at_ = now + roll_call_pause_.next() + draw_pause(now);
 }
 
-/// `taken` includes the candidates.
+/// `taken` includes this worker's candidates: its new consumers that are not permits yet.
 void permit_pool::end_attempt(std::uint64_t taken, time_point now) {
     const std::uint64_t granted =
         saturating_sub(std::exchange(candidate_count_, 0), saturating_sub(taken, limit_.count));
@@ -326,10 +329,11 @@ void permit_pool::end_attempt(std::uint64_t taken, time_point now) {
         attempt_at_ = std::max(attempt_at_, now + limit_.interval());
 }
 
-/// Returns a random pause before the next attempt. It grows with the waiting line, so that more
-/// workers do not mean more load on the broker. It is shorter if many permits can change hands, or
-/// if this worker's turn is overdue. It lasts several round trips, or workers that have raced for a
-/// permit would collide at every attempt.
+/// Returns a random pause before the next attempt to acquire a permit. The pause grows with the
+/// number of waiting workers, so that more workers do not mean more load on the broker. The pause
+/// is shorter if many permits can change hands, or if this worker's turn is overdue. It always
+/// lasts more than a round trip, because otherwise workers that have raced for a permit would
+/// collide at every attempt.
 std::chrono::nanoseconds permit_pool::draw_pause(time_point now) {
     const auto waiting = static_cast<std::int64_t>(rival_count_ + 1);
     const auto count = static_cast<std::int64_t>(limit_.has_burst() ? 1 : limit_.count);

@@ -10,7 +10,7 @@
 
 namespace taskwire::tools::scheduling {
 
-/// A limit that all workers share, as a number of permits. Each run needs one.
+/// A limit that all workers share, as a number of permits. Each run needs one permit.
 struct permit_limit {
     std::uint64_t count = 1;
     /// How long a start occupies its permit under a rate limit. Zero means until the run ends.
@@ -19,8 +19,8 @@ struct permit_limit {
     bool is_rate() const { return period.count() > 0; }
     /// The mean time between starts.
     std::chrono::nanoseconds interval() const { return period / static_cast<std::int64_t>(count); }
-    /// True if the period is too long for an exiting worker to wait for its end. The broker then
-    /// keeps a record of each start, which counts as a taken permit until it expires.
+    /// True if the period is too long for an exiting worker to wait out. The broker then keeps a
+    /// record of each start, and each record counts as a taken permit until the record expires.
     bool records_starts() const { return period > std::chrono::milliseconds{1'100}; }
     /// True if a permit serves only one start, and is then replaced by the record of that start.
     bool has_burst() const { return count > 1 && records_starts(); }
@@ -42,14 +42,15 @@ struct permit_demand {
     bool has_tasks = true;    // false if the worker only wants to probe an empty queue
 };
 
-/// A request to the broker. Its answer is a number.
+/// A request from a permit_pool to the broker. The driver passes the answer, a number, to
+/// permit_pool::on_answer().
 struct permit_request {
     enum class kind {
-        restore,    // connect and declare the queues, then as `hold`
+        restore,    // connect and declare the queues, then subscribe as for `hold`
         hold,       // subscribe or cancel until the worker has `count` consumers; no answer
         count,      // how many permits are taken?
-        roll_call,  // how many of them belong to live cluster nodes? 0 if that is unknown
-        count_line, // join (`count` 1) or leave (0) the waiting line; how many are in it?
+        roll_call,  // how many taken permits belong to live cluster nodes? 0 if unknown
+        count_line, // join (`count` 1) or leave (0) the waiting line; how many workers wait?
         renew,      // keep the limit's queues from expiring; no answer
     };
     kind type = kind::count;
@@ -57,12 +58,12 @@ struct permit_request {
 };
 
 /// One worker's permits of a shared limit. A permit is a consumer on an empty queue. The worker
-/// subscribes, then reads the number of consumers, and keeps the permit if that is within the
-/// limit. Of two workers that race, the later one counts both, so the limit holds.
+/// subscribes, then reads the number of consumers, and keeps the permit if that number is within
+/// the limit. If two workers race, the later worker counts both consumers, so the limit holds.
 ///
-/// The pool keeps a permit from task to task. It releases the permit when it has no use for it, or
-/// after `turn` if other workers are waiting. It has no I/O and no clock, and makes one request at
-/// a time.
+/// The pool keeps a permit from task to task. A permit is released when the worker no longer needs
+/// it, or after `turn` if other workers are waiting. The pool has no I/O and no clock, and makes
+/// one request at a time.
 /// *Thread safety*: none.
 class permit_pool {
   public:
@@ -75,8 +76,8 @@ class permit_pool {
     permit_pool(const permit_limit& limit, std::uint64_t seed);
 
     // --- for the scheduler
-    /// Releases unused permits, and those owed to other workers. Call it before room(), and at
-    /// changes_at().
+    /// Releases unused permits, and permits that waiting workers should get next. Call this before
+    /// room(), and at changes_at().
     void update(const permit_demand& demand, time_point now);
     /// For how many runs the worker may hold tasks.
     std::uint64_t room(time_point now) const;
@@ -87,13 +88,14 @@ class permit_pool {
     time_point changes_at(time_point now) const;
 
     // --- for the broker's side
-    /// When next_request() will have a request; `never` while one is unanswered.
+    /// When next_request() will have a request; `never` while a request is unanswered.
     time_point request_at() const;
     std::optional<permit_request> next_request(time_point now);
     void on_answer(std::uint64_t number, time_point now);
     /// A request has failed, or the broker has dropped a consumer or the connection.
     void on_failure(time_point now);
-    /// When the period of the oldest start that needs a record ends; `never` if none needs one.
+    /// When the period of the oldest start that needs a record ends; `never` if no start needs a
+    /// record.
     time_point unrecorded_until(time_point now) const;
     void on_recorded(time_point period_end);
 
@@ -106,15 +108,15 @@ class permit_pool {
   private:
     struct permit {
         time_point acquired_at;
-        time_point free_at;       // `never` while it is reserved
-        bool is_retiring = false; // it starts no more runs, and is released once it is free
+        time_point free_at;       // `never` while the permit is reserved for a run
+        bool is_retiring = false; // the permit starts no more runs, and is released once free
         bool needs_record = false;
 
         bool is_free(time_point time) const { return !is_retiring && free_at <= time; }
     };
     enum class phase { lost, idle, verifying, calling_roll };
 
-    /// True if other workers have the permits that this one needs.
+    /// True if other workers have the permits that this worker needs.
     bool is_waiting() const { return waiting_since_ != never; }
     std::uint64_t count_free(time_point time) const;
     void end_runs(std::uint64_t running, time_point now);
@@ -133,7 +135,7 @@ class permit_pool {
     phase phase_ = phase::lost;
     std::optional<permit_request> unanswered_;
     time_point asked_at_ = {};
-    std::chrono::nanoseconds round_trip_{0}; // of the last `count` request
+    std::chrono::nanoseconds round_trip_{0}; // how long the last `count` request took
     time_point trusted_until_ = {};
     time_point renew_at_ = never;
     time_point occupied_until_ = {};
@@ -143,8 +145,8 @@ class permit_pool {
     std::uint64_t consumer_count_ = 0;
     std::uint64_t candidate_count_ = 0; // consumers that are not permits yet
     std::uint64_t missing_count_ = 0;   // permits that the worker would use now
-    /// The last known number of taken permits; see gives_way(). It falls back to this worker's own
-    /// permits when the worker has lacked none for a period.
+    /// The last known number of taken permits; see gives_way(). The value is reset to the number of
+    /// this worker's own permits when the worker has lacked no permit for a whole period.
     std::uint64_t last_count_ = 0;
     time_point missed_at_ = {};
     time_point attempt_at_ = {};
@@ -152,8 +154,8 @@ class permit_pool {
     time_point waiting_since_ = never;
     time_point line_stale_at_ = {};
     bool is_in_line_ = false;
-    std::uint64_t rival_count_ = 0; // other workers in the line
-    std::uint64_t owed_count_ = 0;  // permits to pass on to those workers
+    std::uint64_t rival_count_ = 0; // other workers in the waiting line
+    std::uint64_t owed_count_ = 0;  // permits to pass on to waiting workers
 
     /// The estimated number of permits on dead cluster nodes, whose consumers the broker counts
     /// until the node returns. The estimate only decides whether an attempt is worthwhile; each

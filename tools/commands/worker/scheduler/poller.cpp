@@ -8,8 +8,8 @@ namespace taskwire::tools::scheduling {
 
 namespace {
 
-/// How long bulk fetches stop after one has brought nothing, because the queue may have a single
-/// active consumer.
+/// How long bulk fetches are suspended after a bulk fetch has brought no task. The queue may have a
+/// single active consumer, in which case a temporary consumer receives nothing.
 constexpr std::chrono::minutes bulk_pause{1};
 
 } // namespace
@@ -34,7 +34,8 @@ void poller::set_access(std::size_t queue, const queue_access& access, const que
     queue_source.probe_at = queue_source.is_polled() && consumers_of(access).count == 0
                                 ? next_probe_at(now, options_.polling.probe)
                                 : never;
-    // The first try comes early, for a worker with --exit-when-idle.
+    // The first federation fetch comes early, so that a worker with --exit-when-idle sends one
+    // before it exits.
     queue_source.federation_at =
         queue_source.uses.federation ? now + options_.polling.federation / 5 : never;
     counts_expire_at_ = idle_poll_at_ = now;
@@ -73,7 +74,7 @@ void poller::set_ready(source& queue_source, std::uint64_t ready, time_point now
 void poller::on_delivery(const origin& delivery_origin, time_point now) {
     source& queue_source = sources_[delivery_origin.queue];
     idle_pause_.reset();
-    if (delivery_origin.consumer) { // more tasks may be right behind it
+    if (delivery_origin.consumer) { // more tasks may follow this delivery
         queue_source.delivery_due_at = {};
         if (queue_source.is_polled())
             counts_expire_at_ = idle_poll_at_ = now;
@@ -101,7 +102,7 @@ time_point poller::on_polled(std::size_t queue, const std::optional<queue_counts
     queue_source.is_slow = round_trip > slow_answer;
     const auto lifetime =
         std::clamp<time_point::duration>(4 * round_trip, count_lifetime, 4 * slow_answer);
-    if (sent_at <= polled_at_) // a poll of this queue alone does not refresh the others
+    if (sent_at <= polled_at_) // a poll of this queue alone leaves the other counts stale
         counts_expire_at_ = std::max(counts_expire_at_, now + lifetime);
     set_ready(queue_source, counts ? counts->ready : 0, now);
     if (counts && !may_lack_leader(*counts)) {
@@ -132,9 +133,10 @@ time_point poller::on_fetched(const action::fetch& fetch_action, std::optional<s
         set_ready(queue_source, saturating_sub(queue_source.ready.value_or(0), fetch_action.count),
                   now);
     const bool is_estimate = fetch_action.uses_consumer && answered.tasks_left == 0;
-    // The count is only an estimate here. Poll again before serving a lower queue, and before
-    // fetching the half that was left for other workers: if they have taken it, the temporary
-    // consumer would keep its batch waiting for new tasks.
+    // After a fetch through a temporary consumer, the ready count is only an estimate. Poll again
+    // before serving a lower queue with --strict, and before fetching the half of the tasks that
+    // send_fetch() has left for other workers. If other workers have taken those tasks, the next
+    // temporary consumer would keep its batch waiting for new tasks.
     const bool needs_count =
         options_.is_strict || (options_.batch_size > 1 && fetch_action.count > 1);
     if (needs_count && is_estimate && queue_source.ready < options_.batch_size)
@@ -160,7 +162,8 @@ void poller::plan(const capacity& room, time_point now) {
             set_ready(queue_source, 0, now);
         if (consumers_.is_listening(queue) || queue_room.needs_turn)
             postpone(queue_source.probe_at, options_.polling.probe, now);
-        // Tasks that were taken for a slot keep it, unless their breaker has opened since.
+        // Tasks that were taken for a slot keep that slot, unless their queue's breaker has opened
+        // since.
         const std::uint64_t taken =
             (queue_room.needs_turn ? 0 : queue_room.held) + incoming(queue, now);
         const std::uint64_t runs =
@@ -296,7 +299,8 @@ bool poller::awaits_poll(time_point now) const {
 }
 
 void poller::send_fetches(const capacity& room, std::uint64_t task_limit, time_point now) {
-    bool awaits_higher_task = false; // with --strict, lower queues must not overtake that task
+    // With --strict, lower queues must not overtake a task that a higher queue is about to deliver.
+    bool awaits_higher_task = false;
     for (std::size_t queue = 0; queue < sources_.size(); ++queue) {
         if (awaits_higher_task) {
             slots_[queue].granted = 0;
@@ -311,8 +315,8 @@ void poller::send_fetches(const capacity& room, std::uint64_t task_limit, time_p
         task_limit = saturating_sub(task_limit, granted - space);
         const std::uint64_t wanted = std::min({space, queue_source.takeable, task_limit});
         task_limit -= wanted;
-        // No fetch is sent during a probe: the probe's task would be mistaken for the fetch's, and
-        // would release the slot that is reserved for the fetch.
+        // No fetch is sent during a probe: the probe's task would be mistaken for a fetched task,
+        // and would release the slot that is reserved for the fetch.
         const bool is_asking = queue_source.fetch.is_in_flight() ||
                                queue_source.poll.is_in_flight() ||
                                queue_source.probe.is_awaited(now);
@@ -325,7 +329,7 @@ void poller::send_fetches(const capacity& room, std::uint64_t task_limit, time_p
 }
 
 /// A temporary consumer must fill its prefetch, or it cannot be cancelled safely. So a bulk fetch
-/// leaves half of the ready tasks for other workers that have seen the same count.
+/// leaves half of the ready tasks for other workers that have seen the same ready count.
 void poller::send_fetch(std::size_t queue, std::uint64_t wanted, time_point now) {
     source& queue_source = sources_[queue];
     const std::uint64_t bulk = std::min(wanted, queue_source.ready.value_or(0) / 2);

@@ -1,4 +1,5 @@
-// The poller's fetches from queues that claim to be empty: they may lack a leader, or be federated.
+// The poller's fetches from queues that report no tasks. Such a queue may still have tasks if it
+// lacks a leader or is federated.
 #include <commands/worker/scheduler/poller.hpp>
 
 namespace taskwire::tools::scheduling {

@@ -9,8 +9,9 @@ namespace taskwire::tools::scheduling {
 
 namespace {
 
-/// The credit that is worth one slot. With one short run as the unit, a single slot follows the
-/// smooth weighted round-robin sequence, which repeats after the sum of the weights.
+/// A queue that is behind its share by this much slot time gets one extra slot. The value equals
+/// run_time_min, so that a worker with a single slot follows the smooth weighted round-robin
+/// sequence, which repeats after as many runs as the sum of the weights.
 constexpr double credit_s_per_slot =
     std::chrono::duration<double>(queue_selector::run_time_min).count();
 
@@ -29,8 +30,8 @@ queue_selector::queue_selector(const scheduler_options& options) : is_strict_(op
     }
 }
 
-/// Credits the time that was charged since the last selection to the queues that wanted slots both
-/// then and now, in proportion to their weights.
+/// Credits the time that was charged since the last selection to the queues that wanted slots at
+/// that selection and still want slots, in proportion to their weights.
 void queue_selector::settle_credits(std::span<const slot_request> requests) {
     double used_s = 0;
     double weight = 0;

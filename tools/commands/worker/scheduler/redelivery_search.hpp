@@ -10,9 +10,9 @@ namespace taskwire::tools::scheduling {
 
 /// Decides when to fetch from a queue without a permit or during a drain, to get back the tasks
 /// that were running or had just finished when the connection was lost. Those tasks need only an
-/// acknowledgement, whereas another worker would run them again. The broker requeues them at the
-/// head of the queue. Any other task that such a fetch brings is a miss: it is handed back and
-/// loses its place, so the search allows only a few misses.
+/// acknowledgement, whereas another worker would run them again. The broker requeues the tasks at
+/// the head of the queue. Any other task that such a fetch brings is a miss: that task is handed
+/// back and loses its place in the queue, so the search allows only a few misses.
 /// *Thread safety*: none.
 class redelivery_search {
   public:

@@ -13,7 +13,8 @@ namespace {
 /// command can get the same signal up to this long apart.
 constexpr std::chrono::seconds signal_spread{1};
 
-/// There may be no retry queue for exactly this delay, so the copy is sent as a delayed task.
+/// Makes `copy` a delayed task that starts after `delay`, because there may be no retry queue for
+/// exactly this delay.
 void postpone_copy(outgoing& copy, std::chrono::milliseconds delay) {
     copy.retry_queue = next_delay_step(std::max(delay, delay_queue_times().front())).time;
     copy.retry_in = std::clamp(delay, std::chrono::milliseconds{1}, copy.retry_queue);
@@ -61,8 +62,8 @@ void scheduler::on_run_ended(std::size_t slot, const run_result& result) {
 }
 
 /// Only exit status 0 acknowledges a batch: a command that exits with a stop code may have read
-/// only a part of it. A run that was terminated has done none of its tasks, whatever it reports.
-/// After a failure each task runs again, alone.
+/// only a part of the batch. A run that was terminated has done none of its tasks, whatever it
+/// reports. After a failure each task runs again, alone.
 void scheduler::on_batch_ended(std::size_t slot, const run_result& result) {
     const std::vector<delivery_number> members = slots_[slot].run;
     const bool is_terminated = slots_[slot].is_terminated;
@@ -109,7 +110,8 @@ void scheduler::ask_for_drain(const task& held_task, const std::string& reason,
     begin_drain(false);
 }
 
-/// The task keeps its slot. If it were handed back, the broker would deliver it again at once.
+/// Starts the run again after a pause. The task keeps its slot, because the broker would redeliver
+/// a handed-back task at once.
 void scheduler::restart_later(task& held_task, std::size_t slot, const run_result& result) {
     held_task.started_at.reset();
     if (drain_.stopped_at)

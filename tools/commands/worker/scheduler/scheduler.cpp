@@ -8,7 +8,8 @@ namespace taskwire::tools::scheduling {
 
 namespace {
 
-/// A broker that takes longer to cancel a consumer must not hold up a stop.
+/// The longest wait in awaits_quiet(), so that a broker that is slow to cancel a consumer does not
+/// hold up a stop.
 constexpr std::chrono::seconds quiet_time_max{2};
 
 } // namespace
@@ -29,8 +30,9 @@ scheduler::scheduler(const scheduler_options& options)
       room_{.batch_wait = options.batch_wait,
             .queues = std::vector<queue_capacity>(options.queue_count())} {}
 
-/// Every input ends here. The order matters: a consumer is cancelled before an acknowledgement
-/// gives it new credit, and a partial batch starts only if the poller cannot add to it.
+/// Decides the next actions after each input. The order matters: a consumer is cancelled before an
+/// acknowledgement gives it new credit, and a partial batch starts only if the poller cannot add a
+/// task to the batch.
 void scheduler::update() {
     if (!options_.shared_limits.empty())
         measure_room(); // frees the permits of runs that have ended
@@ -39,7 +41,8 @@ void scheduler::update() {
         measure_room();
         hand_back_surplus();
         // A classic queue of RabbitMQ 3.10 crashes if it has a backlog and gets a message right
-        // after its single active consumer is cancelled. So tasks are handed back before that.
+        // after its single active consumer is cancelled. So tasks are handed back before the
+        // cancel.
         if (!drain_.is_on || returning_count_ == 0 || !consumers_.may_hand_over()) {
             consumers_.plan(room_, is_connected_);
             if (!awaits_quiet() && (drain_.is_on || !acks_.is_gathering(now_)))
@@ -55,8 +58,9 @@ void scheduler::update() {
 }
 
 /// A consumer with credit can be cancelled safely only once its deliveries have stopped. Returns
-/// true until then, or for at most quiet_time_max. Meanwhile the consumer gets no new credit and no
-/// task is handed back to its queue, even if the reason for the cancel is gone.
+/// true while the scheduler waits for that moment, for at most quiet_time_max. During the wait the
+/// consumer gets no new credit and no task is handed back to its queue, even if the reason for the
+/// cancel is gone.
 bool scheduler::awaits_quiet() {
     const bool goes_on = quiet_due_at_ != never && consumers_.is_cancelling();
     if (!is_connected_ || (!consumers_.is_halting(room_) && !goes_on)) {
@@ -100,8 +104,8 @@ void scheduler::measure_room() {
             .batch_size = first == nullptr || may_share_run(*first) ? batch_size(queue) : 1,
             .batch_due_at = first == nullptr ? never : batch_due_at(*first),
             .needs_turn = needs_turn(queue),
-            // A suspect does not halt the queue during a hand-back, because the copy could be
-            // delivered across the cancel.
+            // A suspect does not halt the queue while tasks are being handed back, because a
+            // handed-back copy could be in flight to the consumer during the cancel.
             .is_halted = drain_.is_on || queue_entry.is_paused || queue_entry.failures.is_open() ||
                          (has_suspect && !is_handing_back()),
             .is_paused = queue_entry.is_paused};
@@ -288,7 +292,7 @@ void scheduler::leave_state(const task& held_task) {
 }
 
 void scheduler::remove(task& held_task) {
-    if (held_task.crashes.is_local && !held_task.is_active()) // it comes again
+    if (held_task.crashes.is_local && !held_task.is_active()) // the broker will redeliver it
         history_.record_crashes(held_task.facts.identity, held_task.crashes.count);
     void_claim(held_task);
     leave_state(held_task);
@@ -334,7 +338,7 @@ bool scheduler::awaits_task(std::size_t queue) const {
 bool scheduler::is_stuck() const {
     if (is_idle() || oldest_start() != never)
         return false;
-    std::size_t delayed_count = 0; // they have no slot, but fill the prefetch
+    std::size_t delayed_count = 0; // delayed tasks have no slot, but fill the prefetch
     for (const queue_state& each : queues_)
         delayed_count += each.delayed_count;
     return !has_free_slot() ||

@@ -31,13 +31,13 @@
 namespace taskwire::tools::scheduling {
 
 enum class channel_loss {
-    timed_out, // the broker has taken its tasks back, and delivers them again at once
+    timed_out, // the broker has requeued the channel's tasks, and redelivers them at once
     broken,    // as if the connection was lost
 };
 
-/// Decides which tasks a worker takes, when they run, and how they end. It has no I/O and no
-/// clock. Its driver reports what happens, executes next_action() until there is none, and calls
-/// on_deadline() in time. The lifecycle decides when it drains, stops or aborts.
+/// Decides which tasks a worker takes, when they run, and how they end. The scheduler has no I/O
+/// and no clock. Its driver reports what happens, executes next_action() until there is none, and
+/// calls on_deadline() in time. The lifecycle decides when the scheduler drains, stops or aborts.
 /// *Thread safety*: none.
 class scheduler {
   public:
@@ -55,26 +55,27 @@ class scheduler {
     std::span<permit_pool> permit_pools() { return shared_.pools(); }
 
     // --- commands
-    /// Takes tasks from that queue from now on. Every queue is closed at first.
+    /// Takes tasks from `queue` from now on. Every queue is closed at first.
     void open_queue(std::size_t queue, const queue_traits& traits, time_point now);
     /// Takes no more tasks from the queue. Tasks that the worker already holds still run.
     void close_queue(std::size_t queue, time_point now);
     /// No task of a paused queue starts, and its waiting tasks are handed back. Unlike
     /// close_queue(), this keeps a consumer whose cancel would delete the queue.
     void set_paused(std::size_t queue, bool is_paused, time_point now);
-    /// The queue may have been paused, so no task starts until set_paused().
+    /// Starts no task of the queue until set_paused() is called, because the queue may have been
+    /// paused.
     void await_pause_check(std::size_t queue, time_point now);
-    /// While `is_lent`, only a consumer that its queue needs is kept, so that the driver can use
-    /// the channel of another.
+    /// While `is_lent` is true, all consumers except a pinned consumer are cancelled, so that the
+    /// driver can use a freed channel.
     void lend_channel(bool is_lent, time_point now);
     /// How many channels the worker needs to take tasks from all queues.
     std::size_t channel_count() const;
-    /// Frees the channel of one consumer for good. Returns false if there is none to spare.
+    /// Frees the channel of one consumer for good. Returns false if no consumer can be spared.
     bool spare_one_consumer(bool may_cost_slot) { return consumers_.spare_one(may_cost_slot); }
-    /// Call this when no channel is left to publish a copy. The spared consumer's channel closes
-    /// only after its last task, which may be waiting for that copy. So the consumer's tasks are
-    /// requeued, unless one of them is running. Tasks that have already run continue as after a
-    /// lost channel, and are recognized when they are redelivered.
+    /// Requeues the tasks of the consumer that spare_one_consumer() has given up, unless one of
+    /// those tasks is running. Call this when no channel is left to publish a copy: the consumer's
+    /// channel closes only after its last task, which may be waiting for that copy. Tasks that have
+    /// already run continue as after a lost channel, and are recognized when they are redelivered.
     void free_spared_channel(time_point now);
     /// From now on no task waits for its batch to fill.
     void flush_batches(time_point now);
@@ -85,8 +86,8 @@ class scheduler {
     void stop(time_point now);
     /// Terminates all runs, and hands their tasks back.
     void abort(time_point now);
-    /// Moves these tasks to the failed queue, where that is possible; see cancel_stage. A run is
-    /// terminated first, and the other tasks of its batch run again.
+    /// Moves the given tasks to the failed queue, if their cancel_stage allows it. A running task
+    /// is terminated first, and the other tasks of its batch run again.
     void cancel_tasks(std::span<const delivery_number> numbers, time_point now);
 
     // --- results of actions
@@ -95,7 +96,7 @@ class scheduler {
     void on_unsubscribed(std::size_t consumer, time_point now);
     /// `counts` is empty if the request has failed.
     void on_polled(std::size_t queue, const std::optional<queue_counts>& counts, time_point now);
-    /// `ready` is the number of tasks left in the queue, if the broker has reported it.
+    /// `ready` is the number of tasks left in the queue, if the broker has reported that number.
     void on_fetched(const action::fetch& request, std::optional<std::uint32_t> ready,
                     time_point now);
     /// The slot's handler has taken its task; see scheduler_options::awaits_run_starts.
@@ -107,7 +108,7 @@ class scheduler {
     void on_ack_sent(delivery_number delivery, bool is_sent, bool may_be_settled, time_point now);
     void on_ack_received(delivery_number delivery, bool is_certain, time_point now);
     void on_lease_answer(std::uint64_t lease, const lease_answer& answer, time_point now);
-    /// `error` is the broker's error text, unless the queue is gone.
+    /// `error` is the reason why the deletion has failed, or "" if the queue is gone.
     void on_lease_deleted(const std::string& queue, removal result, const std::string& error,
                           time_point now);
 
@@ -120,7 +121,8 @@ class scheduler {
     void on_connection_ended(time_point now);
     /// Returns the id of a task that was running on that channel; "" if there was none.
     std::string on_channel_lost(const origin& source, channel_loss cause, time_point now);
-    /// Closes the queue. Nobody else can get its tasks, so those that have started may finish.
+    /// Closes the queue. Tasks that have started may finish, because no other worker can receive
+    /// them any more.
     void on_queue_deleted(std::size_t queue, time_point now);
 
     // --- state
@@ -133,13 +135,13 @@ class scheduler {
     /// True if the worker holds no task, except those that are being handed back.
     bool is_idle() const { return tasks_.size() == returning_count_; }
     bool is_handing_back() const { return returning_count_ > 0 || acks_.awaits_return(); }
-    /// True if the scheduler is leaving tasks in the broker for now, or has not polled yet. An idle
-    /// worker then does not mean that the queues are empty.
+    /// True if the scheduler is leaving tasks in the broker for now, or has not polled yet. In that
+    /// case the queues may have tasks even though the worker is idle.
     bool expects_tasks() const;
     /// True if a slot is free, and a consumer should be bringing a task of that queue.
     bool awaits_task(std::size_t queue) const;
     /// True if nothing runs and nothing else can start, because the held tasks are waiting for a
-    /// confirm or for another try at starting. That is normal for a moment.
+    /// confirm or for another try at starting. Being stuck for a moment is normal.
     bool is_stuck() const;
     bool is_paused(std::size_t queue) const { return queues_[queue].is_paused; }
     bool is_any_paused() const;
@@ -148,7 +150,7 @@ class scheduler {
     bool is_count_reached() const { return task_limit() == 0; }
     bool awaits_confirm(std::uint64_t number) const { return outbox_.awaits(number); }
     bool awaits_any_confirm() const { return outbox_.awaits_any(); }
-    /// True if the broker may still deliver to that consumer.
+    /// True if the broker may still deliver to `consumer`.
     bool has_credit(std::size_t consumer) const { return !consumers_.is_full(consumer); }
     /// True while acknowledgements are held back until the consumers have used up their credit.
     bool awaits_deliveries() const { return quiet_due_at_ != never && now_ < quiet_due_at_; }
@@ -176,7 +178,7 @@ class scheduler {
         split_batch_detector splits;
         queue_access access = {};
         std::deque<delivery_number> waiting = {};
-        std::size_t delayed_count = 0; // including those that are being postponed
+        std::size_t delayed_count = 0; // tasks in state::delayed or state::postponing
         bool is_paused = false;
         bool awaits_pause_check = false;
         redelivery_search search = {};
@@ -300,18 +302,19 @@ class scheduler {
     leases leases_;
     ack_queue acks_;
     task_history history_;
-    /// Finished tasks whose acknowledgement must wait for their redelivery. The next delivery or
-    /// reconnect clears the list.
+    /// Finished tasks that can be acknowledged only when the broker redelivers them. The next
+    /// delivery or reconnect clears the list.
     std::vector<task_name> unacknowledged_;
 
     std::map<delivery_number, task> tasks_;
     delivery_number last_number_ = 0;
     std::vector<queue_state> queues_;
-    capacity room_; // at the last update
+    capacity room_; // the room for tasks, as measured by the last update()
     drain_state drain_;
     bool is_connected_ = false;
     bool has_unlimited_timeout_ = false;
-    bool is_prefetch_divided_ = false; // if so, a polled queue may use only its own share
+    /// If true, each polled queue may use only its own share of the prefetch.
+    bool is_prefetch_divided_ = false;
     bool has_connection_ended_ = false;
     std::uint64_t started_count_ = 0;
     std::uint64_t delayed_count_ = 0;
@@ -319,10 +322,11 @@ class scheduler {
     unconfirmed_tasks unconfirmed_;
     delivery_number last_redelivery_ = 0; // the latest task that may have crashed a worker
 
-    /// A suspect is a task that is one crash away from its limit. Each runs alone, so that its next
-    /// crash interrupts no other task.
+    /// A suspect is a task that is one crash away from its crash limit. Each suspect runs alone, so
+    /// that its next crash interrupts no other task.
     std::set<delivery_number> suspects_;
-    /// The last task was a suspect. More tend to follow, so the worker takes one task at a time.
+    /// True if the last task was a suspect. More suspects tend to follow, so the worker takes one
+    /// task at a time.
     bool expects_suspects_ = false;
 
     time_point quiet_due_at_ = never; // see awaits_quiet()

@@ -15,9 +15,10 @@ namespace taskwire::tools::scheduling {
 
 /// The scheduler's view of the limits that it shares with other workers: a run needs a permit from
 /// each pool. The worker holds a permit of the first pool while it waits for the second, so a slow
-/// rate is acquired before --shared-jobs. A fast rate is acquired last, or each start would move a
-/// permit of --shared-jobs to another worker. Workers that use different orders cannot deadlock,
-/// because a slow rate leaves permits over for a fast one.
+/// rate is acquired before --shared-jobs. A fast rate is acquired last, because otherwise each
+/// start would move a permit of --shared-jobs to another worker. Workers with different rates may
+/// use different orders, but cannot deadlock: workers with a slow rate take too few permits to use
+/// up the larger limit of a worker with a fast rate.
 /// *Lifetimes*: the action queue is borrowed. *Thread safety*: none.
 class shared_limiter {
   public:
@@ -31,7 +32,7 @@ class shared_limiter {
         });
     }
 
-    /// Requests the permits that the room could use, and reduces the room to the permits that the
+    /// Requests permits for the runs that `room` allows, and reduces `room` to the permits that the
     /// worker holds.
     void limit_room(capacity& room, const poller& source, bool is_connected, time_point now) {
         if (pools_.empty())
@@ -65,8 +66,8 @@ class shared_limiter {
   private:
     static constexpr std::uint64_t slow_rate_permits_max = 2;
 
-    /// Also returns how many slots are kept for a batch that is still filling. Such a batch needs
-    /// no permit yet.
+    /// Returns the demand for permits, and how many slots are kept for a batch that is still
+    /// filling. Such a batch needs no permit yet.
     std::pair<permit_demand, std::uint64_t>
     measure_demand(const capacity& room, const poller& source, time_point now) const {
         permit_demand result{.has_tasks = false};

@@ -13,13 +13,13 @@ namespace taskwire::tools::scheduling {
 /// further task will fill. So a worker's partial batch is due at the end of the burst if other
 /// workers have taken at least a full batch of the tasks that this worker has counted. A queue's
 /// only worker receives every task that it counts, and is not affected. Nor are bursts that repeat
-/// within `batch_wait`, because each fills the partial batches of the previous one.
+/// within `batch_wait`, because each burst fills the partial batches of the previous burst.
 /// *Thread safety*: none.
 class split_batch_detector {
   public:
     /// A burst has ended after this long without a delivery or a change in the queue's count. A run
-    /// that takes longer therefore ends the burst too. That is intended: the counts are stale by
-    /// then, and an extra run would be expensive.
+    /// that takes longer than quiet_time therefore ends the burst too. That is intended: the counts
+    /// are stale after such a run, and an extra run would be expensive.
     static constexpr std::chrono::milliseconds quiet_time{500};
 
     explicit split_batch_detector(const scheduler_options& options)
@@ -63,10 +63,12 @@ class split_batch_detector {
 
     std::uint64_t batch_size_;
     std::chrono::milliseconds batch_wait_;
-    std::uint64_t ready_ = 0;      // the last count
+    std::uint64_t ready_ = 0;      // the queue's last reported number of ready tasks
     std::uint64_t unreceived_ = 0; // tasks that were counted in this burst, and have not come
     time_point burst_ends_at_ = {};
-    time_point flushed_at_ = time_point::min(); // older tasks stay due while their batch is fetched
+    /// When a burst last made a partial batch due. Tasks that came before this time stay due while
+    /// the rest of their batch is fetched.
+    time_point flushed_at_ = time_point::min();
     time_point flush_allowed_at_ = {};
 };
 

@@ -47,7 +47,7 @@ struct restarting {
     time_point at = {};
 };
 /// A stop signal has ended the run. The task fails at the time `at`, unless the worker also
-/// receives a stop signal by then.
+/// receives a stop signal before that time.
 struct signalled {
     std::size_t slot = 0;
     time_point at = {};
@@ -61,10 +61,11 @@ struct completing {
     task_end end = {};
     run_result result = {};
     bool has_copy = false;
-    bool sends_results = false;    // the copy is confirmed, or there is none
+    /// True once the failed task's copy is confirmed, or if the task needs no copy.
+    bool sends_results = false;
     std::size_t chained_count = 0; // how many of run_output::next_tasks are published
     bool has_replied = false;
-    std::size_t bytes = 0;        // the memory that its results take
+    std::size_t bytes = 0;        // the memory that the task's results take
     time_point stalls_at = never; // see scheduler::stall
     bool is_stalled = false;
 };
@@ -96,8 +97,8 @@ struct unconfirmed_tasks {
     }
 };
 
-/// The right to acknowledge a task. It ends with the delivery's channel, and a redelivery of the
-/// same task can take its place.
+/// The right to acknowledge a task. A claim ends when the delivery's channel closes. A redelivery
+/// of the same task can replace a lost claim.
 struct claim {
     delivery_number delivery = 0;
     origin from = {};
@@ -109,8 +110,10 @@ struct claim {
 /// How many runs of a task were interrupted.
 struct crash_count {
     std::uint64_t count = 0;
-    bool must_be_noted = false; // the count must go into a copy, which runs instead
-    bool is_local = false;      // only this worker knows the count; see task_history
+    /// If true, the worker republishes the task with the count in a header, and that copy runs
+    /// instead of this delivery.
+    bool must_be_noted = false;
+    bool is_local = false; // only this worker knows the count; see task_history
 };
 
 /// A task from its delivery until it is settled.
@@ -118,15 +121,16 @@ struct task {
     delivery_number number = 0;
     task_facts facts = {};
     task_state state = {};
-    /// The broker holds the task for this worker through its claim or its lease. With neither, the
-    /// broker delivers it again.
+    /// The broker reserves the task for this worker while the task has a claim or a lease. With
+    /// neither, the broker delivers the task again.
     std::optional<scheduling::claim> claim = {};
-    std::uint64_t lease = 0; // 0: none
+    std::uint64_t lease = 0; // the number of the task's lease; 0 if the task has no lease
     crash_count crashes = {};
-    bool is_counted = false; // it has had a slot, and counts towards --max-tasks
+    bool is_counted = false; // the task has had a slot, and counts towards --max-tasks
     bool is_queue_deleted = false;
     std::optional<time_point> started_at = {};
-    std::optional<task_outcome> abandoned_as = {}; // its outcome, whatever the run reports
+    /// If set, this is the task's outcome, whatever the run reports.
+    std::optional<task_outcome> abandoned_as = {};
 
     std::size_t queue() const { return facts.identity.queue; }
     task_name name() const { return {facts.identity, facts.id}; }
@@ -158,15 +162,15 @@ struct task {
 /// Whether an operator can cancel a task in this worker.
 enum class cancel_stage {
     possible,
-    ending,   // it has been cancelled
-    leaving,  // it is on its way to a retry queue or the work queue, and can be cancelled there
-    too_late, // it has its final result
+    ending,   // the task has already been cancelled
+    leaving,  // the task is moving to a retry queue or the work queue; cancel it there
+    too_late, // the task has its final result
 };
 
 cancel_stage cancel_stage_of(const task& held);
 
 enum class timer_name {
-    delay,        // a delayed task is due, or its copy is tried again
+    delay,        // a delayed task is due, or the publish to its retry queue is tried again
     restart,      // see state::restarting
     signal_grace, // see state::signalled
     stall,        // see state::completing

@@ -7,7 +7,8 @@ namespace taskwire::tools::scheduling {
 
 namespace {
 
-/// The broker notices a lost connection within two heartbeats, and a heartbeat may be a minute.
+/// How long finished tasks are remembered after a reconnect. The broker notices a lost connection
+/// within two heartbeat intervals, and an interval may be a minute.
 constexpr std::chrono::minutes finished_time_max{5};
 
 } // namespace
@@ -72,7 +73,8 @@ crash_count task_history::count_crashes(const task_facts& delivered) {
     if (found != crashes_.end()) {
         const std::uint64_t recorded = found->count;
         crashes_.erase(found);
-        // Otherwise the delivery is a copy that carries the count, and may have crashed since.
+        // Use the record only if its count exceeds the count in the headers. Otherwise the delivery
+        // is a copy that already carries the recorded count, and may have crashed since.
         if (recorded > delivered.marks.noted)
             return {.count = recorded, .is_local = true};
     }

@@ -17,15 +17,15 @@ namespace taskwire::tools::scheduling {
 /// *Thread safety*: none.
 class task_history {
   public:
-    static constexpr std::size_t crash_record_count_max = 10'000; // the oldest are forgotten
+    static constexpr std::size_t crash_record_count_max = 10'000; // older records are forgotten
 
     task_history(const scheduler_options& options, std::size_t consumer_count);
 
-    // AMQP has no reply to an acknowledgement; only later traffic proves that it has arrived. If
-    // its channel is lost before that, the task is added to finished().
+    // AMQP has no reply to an acknowledgement; only later traffic proves that the acknowledgement
+    // has arrived. If the channel is lost before such proof, the task is added to finished().
     void on_ack_sent(const origin& source, task_identity task, time_point now);
     /// A delivery proves that the acknowledgement which freed its credit has arrived. `credit` is
-    /// what the consumer has left.
+    /// the consumer's remaining credit.
     void on_delivery(const origin& source, std::size_t credit);
     /// The broker has answered a poll or a fetch.
     void on_answer(std::size_t queue, time_point asked_at);
@@ -37,10 +37,11 @@ class task_history {
     /// not count a consumer timeout, nor does RabbitMQ 4.3, so a task that always times out would
     /// otherwise be redelivered for ever.
     void record_crashes(task_identity task, std::uint64_t count);
-    /// Call it for each delivery that is to run. A recorded count is used once.
+    /// Returns how often the task has crashed. Call this for each delivery that is to run. A count
+    /// from record_crashes() is used only once.
     crash_count count_crashes(const task_facts& delivered);
-    /// Counts from the delivery alone, without using up a record. This is for a task that is not
-    /// due yet.
+    /// Counts crashes from the delivery alone, without using up a count from record_crashes(). This
+    /// overload is for a task that is not due yet.
     std::uint64_t count_crashes(std::size_t queue, const crash_marks& marks) {
         return evidence_[queue].judge(marks, crash_limit_).count;
     }
@@ -60,9 +61,11 @@ class task_history {
 
     std::size_t consumer_count_;
     std::uint64_t crash_limit_;
-    std::vector<std::deque<unproven_ack>> acks_; // by consumer, then by queue for fetched tasks
+    /// One list for each consumer, followed by one list for the fetched tasks of each queue.
+    std::vector<std::deque<unproven_ack>> acks_;
     finished_tasks finished_;
-    std::deque<crash_record> crashes_;     // few, and searched only for redelivered tasks
+    /// A linear search is enough: records are few, and are searched only for redelivered tasks.
+    std::deque<crash_record> crashes_;
     std::vector<crash_evidence> evidence_; // by queue
 };
 

@@ -15,7 +15,7 @@ inline constexpr time_point never = time_point::max();
 
 using backoff = proto::growing_pause;
 
-/// A count without a limit. It can be multiplied by a batch size without overflow.
+/// A count without a limit. The value can be multiplied by a batch size without overflow.
 inline constexpr std::uint64_t unlimited = std::numeric_limits<std::uint32_t>::max();
 
 /// Identifies a delivery, and the task that it brought. Numbers grow and are never reused.
@@ -26,7 +26,7 @@ struct origin {
     std::size_t queue = 0;
     std::optional<std::size_t> consumer = {}; // empty if the task was fetched
     std::uint64_t fetch_channel = 0;          // identifies the channel of a fetched task
-    bool is_probe = false;                    // see action::fetch
+    bool is_probe = false;                    // see action::fetch::is_probe
 
     friend bool operator==(const origin&, const origin&) = default;
 };

@@ -52,7 +52,7 @@ asio::awaitable<bool> dead_node_check::may_hold_tasks() {
 asio::awaitable<std::optional<std::uint64_t>> dead_node_check::count_unexplained_consumers() {
     const std::uint64_t own_consumer_count = context_.intake.consumer_count(queue_.number);
     const queue_counts counts = co_await context_.counter.read(queue_.name);
-    if (counts.consumers <= own_consumer_count) // a busy leader reports none
+    if (counts.consumers <= own_consumer_count) // a busy leader reports no consumers
         co_return counts.consumers == own_consumer_count ? stats::count(0) : std::nullopt;
 
     if (!reader_)
@@ -78,7 +78,8 @@ asio::awaitable<std::optional<std::uint64_t>> dead_node_check::count_unexplained
                                          has_answered ? 0 : own_consumer_count);
 }
 
-/// Without the configure permission, the worker has not read the queue's type at its start.
+/// Asks the broker for the queue's type unless it is known. A worker without the configure
+/// permission could not read the type at its start.
 asio::awaitable<bool> dead_node_check::is_quorum_queue() {
     if (is_known_as_quorum_ ||
         (queue_.traits.is_quorum && !context_.options.assumes_ordinary_queues))

@@ -12,8 +12,8 @@
 namespace taskwire::tools::worker {
 
 /// Finds out for --exit-when-empty whether a dead node may still hold tasks of one queue, which
-/// then looks empty. The broker goes on counting that node's consumers, so the sign is a consumer
-/// that no worker accounts for. It asks only after the worker has lost deliveries.
+/// then looks empty. The broker goes on counting that node's consumers, so the check looks for a
+/// consumer that no worker accounts for. The check runs only after the worker has lost deliveries.
 /// *Lifetimes*: it must outlive its coroutines; what it gets by reference is borrowed.
 /// *Thread safety*: none; everything on the strand.
 class dead_node_check {
@@ -22,7 +22,7 @@ class dead_node_check {
         : context_(context), queue_(queue) {}
 
     scheduling::lost_deliveries& deliveries() { return deliveries_; }
-    /// Call it before the scheduler learns of the loss.
+    /// Call it when the connection is lost, before the scheduler learns of the loss.
     void on_disconnected();
     /// Call it when the queue is empty. *Errors*: throws taskwire::error.
     asio::awaitable<bool> may_hold_tasks();

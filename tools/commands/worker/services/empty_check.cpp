@@ -48,7 +48,8 @@ empty_check::clock::time_point empty_check::own_retries::needs_samples_from() co
     return result;
 }
 
-/// The previous sample decides, because a retry that has just returned looks like a backlog.
+/// The previous sample decides whether the queue may have rejected a retry. In the current sample,
+/// a retry that has just returned would look like a backlog.
 void empty_check::own_retries::on_sample(bool may_reject_now, bool is_shared) {
     const auto now = clock::now();
     const auto horizon = is_shared ? now + sampling_lead : now;
@@ -77,7 +78,7 @@ void empty_check::on_retried(const scheduling::task_event& retried) {
 void empty_check::on_delivery(std::size_t queue, const scheduling::task_facts& task) {
     if (context_.options.exit_when_empty)
         dead_nodes_[queue].deliveries().on_delivery(task, clock::now());
-    if (task.identity.attempt > 1) // it removes one; several tasks can have the same id
+    if (task.identity.attempt > 1) // extract() removes one entry; tasks can share an id
         retries_[queue].due_by_attempt.extract({task.id, task.identity.attempt});
 }
 
@@ -95,8 +96,9 @@ asio::awaitable<void> empty_check::run() {
     }
 }
 
-/// The ready tasks and this worker's deliveries add up to a number that shrinks only if somebody
-/// else takes a task.
+/// Reads the queue's counts, to see whether the queue may be full and whether other workers share
+/// it. The sum of the ready tasks and this worker's deliveries shrinks only if somebody else takes
+/// a task.
 asio::awaitable<void> empty_check::sample(const work_queue& queue) {
     own_retries& retries = retries_[queue.number];
     if (queue.loss || context_.outages.awaits_queue(queue.name))
@@ -191,8 +193,8 @@ asio::awaitable<bool> empty_check::finds_no_task(work_queue& queue, step next) {
     co_return is_empty;
 }
 
-/// If the consumers use all the channels that the broker allows, the check borrows one. They are
-/// idle at this point.
+/// If the consumers use all the channels that the broker allows, the check borrows a consumer's
+/// channel. The consumers are idle at this point.
 asio::awaitable<bool> empty_check::are_retry_queues_empty(work_queue& queue) {
     bool are_empty = co_await queue.retries.are_empty();
     if (context_.pool.control().lacks_channel()) {
@@ -212,7 +214,7 @@ asio::awaitable<bool> empty_check::is_queue_empty(const work_queue& queue, bool 
         co_return false;
     const std::vector<const queue_consumer*> consumers = context_.intake.consumers(queue.number);
     for (const queue_consumer* each : consumers) {
-        if (!each->is_open()) // it may have returned a task to the queue
+        if (!each->is_open()) // the consumer may have returned a task to the queue
             co_return false;
         const bool is_empty = co_await each->is_queue_empty();
         if (!is_empty)

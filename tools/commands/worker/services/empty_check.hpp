@@ -37,18 +37,19 @@ class empty_check : public service {
     /// Whether no task is in a work queue or a retry queue, on its way between them, or held by a
     /// dead node.
     asio::awaitable<finding> check();
-    /// True if retries that were held back have not returned.
+    /// True if the check has given up on retries that were due, but never returned to their queue.
     bool has_lost_tasks() const { return has_lost_tasks_; }
 
   private:
     enum class step { work_queue, retry_queues, dead_node, proof, held_back };
 
-    /// The tasks of one queue that have failed in this worker, and have not come back to it.
+    /// The tasks of one queue that have failed in this worker, and have not been delivered to it
+    /// again.
     struct own_retries {
         std::multimap<std::pair<std::string, std::uint64_t>, clock::time_point> due_by_attempt;
         stats::hidden_tasks hidden;
         std::uint64_t total = 0;        // lower bound on ready tasks plus this worker's deliveries
-        std::optional<bool> may_reject; // the queue was possibly full or unavailable last time
+        std::optional<bool> may_reject; // the queue may have been full or down at the last sample
 
         clock::time_point needs_samples_from() const;
         /// If the queue `is_shared`, other workers may get the tasks that are due or nearly so.
@@ -64,7 +65,7 @@ class empty_check : public service {
     const service_context& context_;
     std::vector<own_retries> retries_;       // by queue
     std::deque<dead_node_check> dead_nodes_; // by queue
-    bool is_watching_ = false;               // run() wakes by itself
+    bool is_watching_ = false;               // run() samples periodically and needs no wake()
     bool has_lost_tasks_ = false;
 };
 

@@ -15,7 +15,8 @@ namespace {
 
 using scheduling::scheduler;
 
-/// The broker logs each check of a queue that is not paused as an error.
+/// The minimum time between checks while the worker hears of pauses by roll call. It is long
+/// because the broker logs an error for each check of a queue that is not paused.
 constexpr std::chrono::seconds announced_interval{60};
 
 scheduling::backoff make_read_backoff() {
@@ -39,11 +40,14 @@ std::chrono::milliseconds pause_watch::interval() const {
 }
 
 void pause_watch::set_announced(bool is_announced) {
-    if (std::exchange(is_announced_, is_announced) != is_announced) // waking ends a backoff
+    // Wake run() only on a change, because waking cuts its backoff short.
+    if (std::exchange(is_announced_, is_announced) != is_announced)
         wake();
 }
 
-/// An idle worker reads the marker on its main connection, so its task waits only for a moment.
+/// Starts a check if the last answer is stale. The task waits for the check if that answer has
+/// expired, or if the worker is idle: an idle worker reads the pause marker on its main connection,
+/// which takes only a moment.
 void pause_watch::on_delivery() {
     if (is_forbidden_ || borrows_channel_ || is_fresh() || is_stopped())
         return;
@@ -97,7 +101,7 @@ asio::awaitable<void> pause_watch::check(bool may_borrow_channel) {
     wake();
 }
 
-/// The worker takes no tasks meanwhile.
+/// Tries to read the pause marker until a read succeeds. The worker takes no tasks meanwhile.
 asio::awaitable<void> pause_watch::read_on_lent_channel() {
     for (scheduling::backoff backoff = make_read_backoff(); !is_stopped();) {
         const bool is_read = co_await read();
@@ -145,7 +149,8 @@ asio::awaitable<bool> pause_watch::read() {
     co_return true;
 }
 
-/// One failure is not reported, because it is usually a lost connection.
+/// Makes the queue's tasks wait for a successful check. Warns only at the second failure in a row,
+/// because a single failure is usually a lost connection.
 void pause_watch::on_unreadable() {
     context_.intake.call(&scheduler::await_pause_check, queue_.number);
     const bool is_repeated = std::exchange(has_failed_, true);

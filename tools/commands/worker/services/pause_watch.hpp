@@ -22,7 +22,7 @@ class pause_watch : public service {
     pause_watch(const service_context& context, queue_supervisor& supervisor, std::size_t queue);
 
     asio::awaitable<void> run();
-    /// Reads the marker now.
+    /// Reads the pause marker now.
     asio::awaitable<void> check(bool may_borrow_channel = false);
     /// True if the last answer is recent, and no announcement can have been missed since.
     bool is_fresh() const { return clock::now() < refresh_at(); }
@@ -37,7 +37,8 @@ class pause_watch : public service {
     clock::time_point refresh_at() const {
         return read_at_ ? *read_at_ + interval() : clock::time_point{};
     }
-    /// A busy worker refreshes an answer before it expires, so that no task has to wait for that.
+    /// When tasks must start to wait for a new check. This is later than refresh_at(), so that a
+    /// busy worker can refresh the answer without holding up a task.
     clock::time_point expires_at() const {
         return read_at_ ? refresh_at() + interval() / 4 : clock::time_point{};
     }

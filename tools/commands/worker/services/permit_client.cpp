@@ -19,8 +19,8 @@ namespace taskwire::tools::worker {
 namespace {
 
 constexpr std::chrono::hours records_renewal_interval{12};
-/// After this many requeues, a record is replaced by a copy. RabbitMQ 4.0 to 4.2 would drop it
-/// after 20 requeues.
+/// After this many requeues, the record of a start is replaced by a copy. RabbitMQ 4.0 to 4.2 would
+/// drop the record after 20 requeues.
 constexpr std::uint64_t record_requeues_max = 15;
 constexpr std::uint64_t permit_roll_rounds = 4;
 constexpr std::chrono::seconds permit_roll_time_max{3};
@@ -67,7 +67,8 @@ void permit_client::close() {
 
 // --- setting up
 
-/// Consumers that have survived a failure stay, because their tasks may be running.
+/// Sets up the channel, the queues and `permit_count` permits. The permits that have survived a
+/// failure are kept, because their tasks may be running.
 asio::awaitable<void> permit_client::restore(std::uint64_t permit_count) {
     if (!is_prepared_)
         co_await prepare();
@@ -103,7 +104,8 @@ asio::awaitable<void> permit_client::replace_channel() {
     channel_ = co_await connection_->open_channel();
 }
 
-/// Once the broker has refused further consumers on the channel, each gets a channel of its own.
+/// Once the broker has refused further consumers on the channel, each new consumer gets a channel
+/// of its own.
 asio::awaitable<consumer> permit_client::subscribe(std::string name) {
     channel consumer_channel = channel_;
     if (has_consumer_limit_)
@@ -149,7 +151,8 @@ asio::awaitable<void> permit_client::declare(planned_queue plan) {
     }
 }
 
-/// A basic.get restarts the queue's expiry, and fails without a leader or the read permission.
+/// Keeps the limit's queues from expiring: a basic.get restarts a queue's expiry timer. It also
+/// fails if the queue has no leader, or if the user lacks the read permission.
 asio::awaitable<void> permit_client::renew() {
     spec::basic::get request{.queue = queue(), .no_ack = true};
     co_await channel_.request(request);
@@ -193,8 +196,10 @@ asio::awaitable<void> permit_client::listen(std::uint64_t number, consumer permi
     }
 }
 
-/// A queue that cannot reach its leader reports no consumers, not even this worker's. The records
-/// are counted last, so a permit that is being replaced by its record cannot be missed.
+/// Returns how many permits are taken: the consumers plus the records of starts. Throws if this
+/// worker's own consumers are missing, because a queue that cannot reach its leader reports no
+/// consumers. The records are counted last, so a permit that is being replaced by its record cannot
+/// be missed.
 asio::awaitable<std::uint64_t> permit_client::count_taken() {
     const queue_counts counts = co_await read_queue_counts(channel_, queue());
     if (counts.consumers < permits_.size())
@@ -204,7 +209,8 @@ asio::awaitable<std::uint64_t> permit_client::count_taken() {
     co_return counts.consumers + start_count;
 }
 
-/// A record that somebody is peeking at shows as a consumer. Only the leader can confirm a zero.
+/// Consumers are counted too, because a record that another worker holds after a basic.get shows as
+/// a consumer. A count of zero is verified with a basic.get, which only the leader answers.
 asio::awaitable<std::uint64_t> permit_client::count_starts() {
     if (!options_.records_starts)
         co_return 0;
@@ -243,7 +249,7 @@ asio::awaitable<void> permit_client::renew_records() {
         if (clock::now() >= renew_records_at_)
             co_await peek_at_records();
     } catch (const error& fault) {
-        channel_.close(asio::detached); // it may hold a record
+        channel_.close(asio::detached); // the channel may hold an unacknowledged record
         options_.on_lost(fault);
     }
 }
@@ -276,9 +282,11 @@ asio::awaitable<std::uint64_t> permit_client::count_line(bool joins) {
     co_return counts.consumers;
 }
 
-/// A quorum queue deals messages to its consumers in turn, and skips those of a dead node. So if
-/// one consumer gets every third of a numbered series, three are live. Nobody has to answer, and a
-/// frozen worker still counts. Source: RabbitMQ, rabbit_fifo.erl, checkout_one/4.
+/// Returns how many of the `taken` permits are not held by a dead node, or 0 if that is unknown. A
+/// quorum queue delivers to its consumers in turn, and skips the consumers of a dead node. So this
+/// publishes numbered messages: if one consumer gets every third message, three consumers are live.
+/// No worker has to answer, and a frozen worker still counts. Source: RabbitMQ, rabbit_fifo.erl,
+/// checkout_one/4.
 asio::awaitable<std::uint64_t> permit_client::call_roll(std::uint64_t taken) {
     if (consumer_count_ == permits_.size())
         co_return taken;
@@ -302,7 +310,8 @@ asio::awaitable<std::uint64_t> permit_client::call_roll(std::uint64_t taken) {
     co_return live + start_count + scheduling::saturating_sub(taken, still_taken);
 }
 
-/// The first message goes alone, so that a refusal is not repeated for each of them.
+/// Publishes the numbered messages of a roll call. The first is confirmed before the others are
+/// sent, so that the broker does not repeat a refusal for every message.
 asio::awaitable<void> permit_client::send_series(std::string id, std::uint64_t count) {
     const bool is_confirmed = co_await send_numbered(id, 0);
     for (std::uint64_t number = 1; number < count && is_confirmed; ++number)

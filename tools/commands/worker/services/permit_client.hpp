@@ -18,8 +18,8 @@ namespace taskwire::tools::worker {
 
 /// Executes the requests of a permit_pool, one at a time. Permits have a connection of their own,
 /// because a request to a queue without a leader closes the connection, and because permits must be
-/// reclaimed sooner than the main connection's backoff allows. It publishes only on the control
-/// connection, so a broker alarm does not block it.
+/// reclaimed sooner than the main connection's backoff allows. The client publishes only on the
+/// control connection, so a broker alarm does not block the connection of the permits.
 /// *Lifetimes*: it must outlive its coroutines; the connections are borrowed.
 /// *Thread safety*: none; everything on the strand. *Errors*: throws taskwire::error.
 class permit_client {
@@ -28,7 +28,7 @@ class permit_client {
         limit_queues queues;
         bool records_starts = false;
         bool must_exist = false;
-        /// The broker has ended a consumer, or the connection is lost.
+        /// Called when the broker has ended a consumer, or the connection is lost.
         std::function<void(const error&)> on_lost;
     };
 
@@ -38,12 +38,13 @@ class permit_client {
     asio::awaitable<void> prepare();
     bool is_prepared() const { return is_prepared_; }
     asio::awaitable<std::uint64_t> execute(scheduling::permit_request request);
-    /// Publishes the record of a start. It counts as a taken permit for `expiration` milliseconds,
-    /// even if the worker exits.
+    /// Publishes the record of a start. The record counts as a taken permit for `expiration`
+    /// milliseconds, even if the worker exits.
     asio::awaitable<publish_outcome> publish_record(std::string expiration);
-    /// Call it after publish_record(): publishing does not keep a queue from expiring.
+    /// Keeps the queue of the records from expiring. Call it after publish_record(), because
+    /// publishing does not restart a queue's expiry timer.
     asio::awaitable<void> renew_records();
-    /// How many records have not expired.
+    /// How many records of starts have not expired.
     asio::awaitable<std::uint64_t> count_starts();
     /// Finds out whether the user may record starts. Call prepare() first.
     asio::awaitable<publish_outcome> try_publishing();
@@ -78,15 +79,17 @@ class permit_client {
     settings options_;
     connection_ptr connection_; // null before the first request
     channel channel_;           // for all requests and consumers
-    bool is_prepared_ = false;  // since the last restore()
+    bool is_prepared_ = false;  // prepare() has run since the last restore()
     bool has_consumer_limit_ = false;
-    std::map<std::uint64_t, consumer> permits_; // by a number that grows
+    std::map<std::uint64_t, consumer> permits_; // by serial number, so the newest is last
     std::uint64_t last_number_ = 0;
     consumer place_in_line_;
-    std::uint64_t consumer_count_ = 0; // of all workers, at the last count
+    std::uint64_t consumer_count_ = 0; // the consumers of all workers, at the last count_taken()
     clock::time_point renew_records_at_ = {};
 
-    std::string roll_call_id_; // "" unless a roll call is under way and undisturbed
+    /// Identifies the roll call in progress; "" if there is none. It is cleared early if the roll
+    /// call is abandoned, or if a foreign message arrives.
+    std::string roll_call_id_;
     /// The numbers of the roll call's messages that the newest consumer has received.
     std::vector<std::uint64_t> received_positions_;
     wake_up roll_call_progress_;

@@ -15,23 +15,26 @@ class queue_counter {
   public:
     explicit queue_counter(connections& pool) : pool_(pool) {}
 
-    /// Opens a channel for read() on the main connection, if that is allowed now.
+    /// Opens a channel for read() on the main connection, if connections::may_use_main() allows it.
     asio::awaitable<void> prepare();
     void release() { channel_ = {}; }
-    /// For frequent reads of a work queue. A zero may mean that the queue has no leader.
+    /// Returns a queue's counts, cheaply enough for frequent use. A zero may mean that the queue
+    /// has no leader.
     asio::awaitable<queue_counts> read(std::string queue);
     /// If this is false, read() uses a side channel, where an alarm or an unconfirmed copy can
-    /// delay it.
+    /// delay the request.
     bool has_own_channel() const { return channel_ && !channel_.reason(); }
 
-    /// True if survey() is put off while tasks run.
+    /// True if the worker has no separate control connection, so survey() gets no count while tasks
+    /// run.
     bool lacks_connection() const { return pool_.is_sharing(purpose::control); }
-    /// See tools::survey.
+    /// Counts a queue's messages, and trusts a zero only from the leader; see tools::survey.
     asio::awaitable<queue_answer> survey(std::string queue);
     asio::awaitable<queue_answers> survey_in_parallel(const std::vector<std::string>& queues) {
         return tools::survey_in_parallel(pool_.control(), queues, false);
     }
-    /// Counts with a basic.get, which also restarts the timer of an `expires` policy.
+    /// Keeps the queue from expiring: sends a basic.get, which restarts the timer of an `expires`
+    /// policy.
     asio::awaitable<void> renew(std::string queue);
     asio::awaitable<broker_version> version();
 

@@ -47,7 +47,8 @@ asio::awaitable<void> queue_sampler::sample(const work_queue& queue) {
     }
 }
 
-/// One work queue per round, so that many retry queues do not hold up the counts for /ready.
+/// Counts the retry queues and the failed queue of only one work queue per round, so that many
+/// retry queues do not hold up the counts for /ready.
 asio::awaitable<void> queue_sampler::sample_related() {
     const auto next = std::ranges::min_element(related_, {}, &related_counts::due_at);
     if (clock::now() < next->due_at)
@@ -128,7 +129,7 @@ health::task_counts queue_sampler::counts(std::size_t queue) const {
 
 std::string queue_sampler::problem(std::size_t queue) const {
     const control_channel& control = context_.pool.control();
-    const bool is_held_up = // through no fault of the queue
+    const bool is_held_up = // the request is delayed by its connection, not by the queue
         !context_.counter.has_own_channel() &&
         (control.is_blocked() ||
          (context_.pool.is_short_of_channels() && control.awaits_confirm()));

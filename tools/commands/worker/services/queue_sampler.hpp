@@ -14,10 +14,10 @@
 
 namespace taskwire::tools::worker {
 
-/// Reads the counts of the work queues every few seconds, for --health and the status line. From
-/// the first scrape on, it also counts their retry and failed queues. The broker logs each request
-/// for a missing queue as an error, so such a queue is counted again only after the worker has used
-/// it.
+/// Reads the counts of the work queues every few seconds, for --health and the status line. Once
+/// /metrics has been scraped, it also counts their retry and failed queues. The broker logs each
+/// request for a missing queue as an error, so such a queue is counted again only after the worker
+/// has used it.
 /// *Lifetimes*: it must outlive its coroutines; what it gets by reference is borrowed.
 /// *Thread safety*: none; everything on the strand.
 class queue_sampler : public service {
@@ -28,7 +28,7 @@ class queue_sampler : public service {
 
     /// The queue's problem, as a phrase that follows its name; "" if there is none.
     std::string problem(std::size_t queue) const;
-    /// Nothing if the last count has failed or is stale.
+    /// The number of ready tasks; nothing if the last count has failed or is stale.
     std::optional<std::uint32_t> ready(std::size_t queue) const {
         return queues_[queue].ready(clock::now());
     }
@@ -42,7 +42,8 @@ class queue_sampler : public service {
         std::optional<std::uint64_t> failed = {};
         clock::time_point due_at = {};
     };
-    /// The queues that may hold tasks from before the worker started, until found missing.
+    /// The retry and failed queues that are assumed to exist, because they may hold tasks from
+    /// before the worker started. A queue is removed once it is found to be missing.
     struct presumed_queues {
         std::optional<std::set<std::string>> retry_queues = {}; // listed at the first count
         bool has_failed_queue = true;

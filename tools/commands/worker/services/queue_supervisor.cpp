@@ -15,7 +15,7 @@ namespace {
 
 using scheduling::scheduler;
 
-/// A queue that has worked for this long is tried again after the shortest pause.
+/// A queue's backoff is reset if the queue has worked for this long before it fails again.
 constexpr std::chrono::minutes healthy_time{1};
 
 advice advise_on_loss(const work_queue& queue, const error& fault, bool must_exist) {
@@ -63,7 +63,7 @@ asio::awaitable<void> queue_supervisor::try_open(std::size_t queue) {
     }
 }
 
-/// Returns why the queue cannot be used, if so.
+/// Sets the queue up and opens it for the scheduler. Returns advice if the queue cannot be used.
 asio::awaitable<std::optional<advice>> queue_supervisor::prepare(std::size_t queue) {
     queue_state& state = states_[queue];
     if (!state.is_set_up) {
@@ -73,7 +73,8 @@ asio::awaitable<std::optional<advice>> queue_supervisor::prepare(std::size_t que
         const auto& found = std::get<queue_inspection>(result);
         work_queue& entry = queues_[queue];
         entry.traits = found.traits;
-        // A classic queue would refuse the consumer's timeout, and does not need it.
+        // Omit x-consumer-timeout for a classic queue, which would refuse it and does not need it.
+        // Also omit it if the queue's type is uncertain and a refusal could close the connection.
         entry.keeps_timeout =
             (!entry.traits.is_complete || !found.obstacle.empty()) && pool_.may_overflow();
         if (entry.keeps_timeout || !entry.traits.may_be_quorum())
@@ -94,7 +95,7 @@ asio::awaitable<void> queue_supervisor::complete_traits(std::size_t queue) {
     work_queue& entry = queues_[queue];
     if (!entry.traits.is_complete && options_.fetches_on_demand() &&
         states_[queue].reopen_at == scheduling::never) {
-        entry.traits.expires = true; // assume so, now that no fetch renews the queue
+        entry.traits.expires = true; // assume the worst, since fetches stop renewing the queue
         driver_.call(&scheduler::open_queue, queue, entry.traits);
     }
     if (entry.traits.is_complete || !states_[queue].trait_obstacle.empty() ||
@@ -137,9 +138,12 @@ void queue_supervisor::on_unavailable(std::size_t queue, const error& refusal) {
         on_fatal_(advise(refusal, queues_[queue].context));
 }
 
-/// A quorum queue refuses basic.get if it has a single active consumer. A user without the
-/// configure permission learns of that only now. A worker with one queue also falls back on its
-/// consumer if it may not poll, and leaves other errors for that consumer to report.
+/// Switches the queue from fetching to a consumer in two cases. First, a quorum queue with a single
+/// active consumer refuses basic.get; without the configure permission, the worker cannot find that
+/// out earlier. Second, a worker with one queue may lack the permission to poll.
+///
+/// If the queue is unavailable and the worker does not fetch on demand, the error is ignored here,
+/// because the queue's consumer reports it.
 void queue_supervisor::on_fetch_failed(std::size_t queue, const error& fault) {
     const bool is_only_queue = queues_.size() == 1;
     const bool needs_consumer = fault.code() == reply_code::resource_locked ||
@@ -169,10 +173,11 @@ void queue_supervisor::on_failed(std::size_t queue, const error& fault) {
     wake();
 }
 
-/// An unavailable queue is lost only when --reconnect has run out.
+/// Marks the queue as lost after an error. A queue that is merely unavailable counts as lost only
+/// when --reconnect has run out.
 void queue_supervisor::note(std::size_t queue, const error& fault) {
     if (!is_away(fault))
-        states_[queue].is_set_up = false; // it may come back as another queue
+        states_[queue].is_set_up = false; // the queue may come back with other properties
     if (!is_away(fault) || !connection_.may_await_queue(fault, queues_[queue].name))
         lose(queue, advise_on_loss(queues_[queue], fault, options_.shared.must_exist));
 }

@@ -29,14 +29,14 @@ class queue_supervisor : public service {
     asio::awaitable<void> run();
 
     /// Call it when the worker stops taking the queue's tasks for a while, because the broker may
-    /// delete an unused queue. It reads the traits that a plain worker has not needed so far. If
-    /// they stay unknown, the queue keeps a consumer.
+    /// delete an unused queue. Reads the traits that were skipped at the start, such as
+    /// auto-delete. If the traits stay unknown, the worker keeps a consumer on the queue.
     asio::awaitable<void> complete_traits(std::size_t queue);
     void warn_of_unknown_traits(std::size_t queue);
 
     void on_unavailable(std::size_t queue, const error& refusal);
     void on_fetch_failed(std::size_t queue, const error& fault);
-    /// The queue is missing, unavailable or forbidden.
+    /// Call it when the queue is missing, unavailable or forbidden.
     void on_failed(std::size_t queue, const error& fault);
 
     /// The exit status for a queue that is still lost; empty if there is none.
@@ -46,8 +46,8 @@ class queue_supervisor : public service {
     struct queue_state {
         scheduling::backoff pause{std::chrono::seconds{1}, std::chrono::seconds{10}};
         clock::time_point failed_at = {};
-        clock::time_point reopen_at = scheduling::never; // `never` while it is open
-        std::string trait_obstacle = {};                 // see queue_inspection
+        clock::time_point reopen_at = scheduling::never; // `never` while the queue is open
+        std::string trait_obstacle = {};                 // why the queue's traits could not be read
         bool is_set_up = false;
     };
 

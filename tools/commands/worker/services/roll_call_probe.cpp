@@ -9,11 +9,12 @@ namespace taskwire::tools::worker {
 
 namespace {
 
-/// The broker logs an error for each request that it refuses.
+/// The usual time between probes. It is no shorter because the broker logs an error for each
+/// request that it refuses.
 constexpr std::chrono::seconds probe_interval{1};
-/// Once the queue answers, `taskwire wait` of any release ends after half a second without a worker
-/// or a consumer. If only the roll call reveals this worker's tasks, the worker must be listening
-/// again before then.
+/// The time between probes while only the roll call reveals this worker's tasks. Once the roll-call
+/// queue is back, `taskwire wait` of any release exits after half a second without a worker or a
+/// consumer, so the worker must be listening again before then.
 constexpr std::chrono::milliseconds urgent_probe_interval{200};
 
 } // namespace
@@ -60,7 +61,7 @@ asio::awaitable<bool> roll_call_probe::is_back() {
     co_return true;
 }
 
-/// True if the worker has tasks of the queue, but the broker counts no consumer for it.
+/// True if the worker has tasks of the queue, but the broker counts no consumer of this worker.
 bool roll_call_probe::holds_hidden_tasks() const {
     const std::size_t number = queue_.number;
     const auto is_of_queue = [number](const auto& each) { return each.second.queue() == number; };

@@ -7,8 +7,8 @@
 
 namespace taskwire::tools::worker {
 
-/// Finds out when the node of QUEUE.roll-call is back. It does nothing until it is started. It asks
-/// on a connection of its own, because the broker may hold each request for a minute.
+/// Finds out when the node of QUEUE.roll-call is back. The probe is idle until start(). It uses a
+/// separate connection, because the broker may hold each request for a minute.
 /// *Lifetimes*: it must outlive its coroutines; what it gets by reference is borrowed.
 /// *Thread safety*: none; everything on the strand.
 class roll_call_probe : public service {

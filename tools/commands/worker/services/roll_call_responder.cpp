@@ -17,12 +17,13 @@ constexpr std::size_t question_count_max = 1'000;
 constexpr std::size_t question_bytes_max = std::size_t{1} << 20U;
 /// Answers go only to direct reply-to, so that a roll call cannot make the worker write to a queue.
 constexpr std::string_view direct_reply_prefix = "amq.rabbitmq.reply-to.";
-/// Earlier versions count a direct reply as unroutable, which monitoring takes for a lost message.
-/// On those versions, an answer also goes to the queue of the roll call, where workers ignore it.
+/// Earlier RabbitMQ versions count a direct reply as unroutable, which monitoring takes for a lost
+/// message. On those versions, an answer is also routed to the roll-call queue, so that it counts
+/// as routed; workers ignore that copy.
 constexpr broker_version routes_direct_replies{4, 2, 0};
 /// RabbitMQ 4 holds the declare of a queue on a crashed node for a minute. After these times the
-/// worker uses the standby queue. The shorter one applies once the worker has had a consumer and
-/// lost it.
+/// worker uses the standby queue. The shorter time applies if the worker has listened for roll
+/// calls before.
 constexpr std::chrono::seconds first_declare_time_max{5};
 constexpr std::chrono::seconds later_declare_time_max{2};
 
@@ -83,7 +84,8 @@ asio::awaitable<void> roll_call_responder::run() {
     on_tried();
 }
 
-/// A refusal of the standby queue says nothing about the usual one.
+/// Gives up on roll calls after a final refusal, but not if it concerns the standby queue:
+/// QUEUE.roll-call may still work.
 void roll_call_responder::on_failure(const error& fault) {
     context_.pool.make_room(fault);
     const bool is_final = is_final_refusal(fault) && !is_on_standby();
@@ -119,7 +121,8 @@ void roll_call_responder::leave_standby_queue() {
     wake();
 }
 
-/// Sets `address_`, and declares that queue.
+/// Declares QUEUE.roll-call, or the standby queue while QUEUE.roll-call is unavailable, and stores
+/// the name in `address_`.
 asio::awaitable<void> roll_call_responder::choose_queue() {
     if (!probe_.is_waiting()) {
         address_ = roll_call_queue_of(queue_.name);
@@ -218,7 +221,8 @@ asio::awaitable<void> roll_call_responder::send_answers() {
     }
 }
 
-/// Auto-delete does not act on a queue that never had a consumer, and it counts towards a limit.
+/// Deletes the roll-call queue unless it has a consumer. Auto-delete does not remove a queue that
+/// never had a consumer, and the queue would count towards the broker's queue limit.
 asio::awaitable<void> roll_call_responder::delete_if_unused() {
     const std::string name = address_;
     const spec::queue::delete_ request{.queue = name, .if_unused = true};
@@ -230,7 +234,8 @@ asio::awaitable<void> roll_call_responder::delete_if_unused() {
     }
 }
 
-/// The other workers then hit the queue limit when they declare the queue again, and give up too.
+/// The deletion also cancels the consumers of other workers. Those workers hit the queue limit when
+/// they declare the queue again, and give up too.
 asio::awaitable<bool> roll_call_responder::give_up_queue() {
     if (!questions_ || std::exchange(has_given_up_, true))
         co_return false;

@@ -14,7 +14,7 @@ namespace taskwire::tools::worker {
 
 /// Answers the roll calls of one queue. It listens on the main connection, and publishes its
 /// answers on the control connection. While the node of QUEUE.roll-call is down, it listens on the
-/// standby queue; see stats::roll_call_locator for the other side.
+/// standby queue; stats::roll_call_locator is how a caller finds that queue.
 /// *Lifetimes*: it must outlive its coroutines; what it gets by reference is borrowed.
 /// *Thread safety*: none; everything on the strand.
 class roll_call_responder : public service {
@@ -32,7 +32,8 @@ class roll_call_responder : public service {
     /// with the task consumers, and an unresponsive roll-call queue would delay them.
     void stop_listening();
     void set_channel_allowed(bool is_allowed);
-    /// Deletes its queue to make room for another. Returns false if it has none.
+    /// Deletes the roll-call queue to make room for another queue at the broker's queue limit.
+    /// Returns false if the responder is not listening.
     /// *Errors*: throws taskwire::error.
     asio::awaitable<bool> give_up_queue();
 
@@ -61,13 +62,13 @@ class roll_call_responder : public service {
     const work_queue& queue_;
     std::string id_;
     roll_call_probe probe_;
-    std::string address_; // the queue that it listens on, or tries to
+    std::string address_; // the queue to listen on: QUEUE.roll-call or the standby queue
     consumer questions_;
-    std::deque<open_question> unanswered_; // send_answers() runs while there are any
+    std::deque<open_question> unanswered_; // send_answers() runs while this is not empty
     wake_up tried_;
     bool has_tried_ = false;
     bool has_listened_ = false;
-    bool has_unused_queue_ = false; // it has declared the queue, but not consumed from it
+    bool has_unused_queue_ = false; // `address_` is declared, but has had no consumer
     bool has_given_up_ = false;
     bool is_channel_allowed_ = true;
 };

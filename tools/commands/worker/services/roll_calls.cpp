@@ -6,10 +6,11 @@ namespace taskwire::tools::worker {
 
 namespace {
 
-/// The worker waits this long for its responders before it takes tasks, so that `status` sees it
-/// from its first task on, unless a roll-call queue is unresponsive.
+/// The worker waits this long for its responders before it takes tasks, so that `taskwire status`
+/// sees the worker from its first task on, unless a roll-call queue is unresponsive.
 constexpr std::chrono::seconds joining_time_max{1};
-/// The responders leave this many channels free, because any worker may need one for a copy.
+/// The responders leave this many channels free, because any worker may need a channel to publish
+/// the copy of a task.
 constexpr std::size_t channel_margin = 4;
 
 } // namespace
@@ -28,7 +29,8 @@ asio::awaitable<void> roll_calls::join(service_group& services, std::deque<pause
         co_await each.await_first_try(deadline);
 }
 
-/// The broker logs an error for each check that fails, so the checks become rare.
+/// Lets the responders listen again once the broker has channels to spare. The checks back off,
+/// because the broker logs an error for each check that fails.
 asio::awaitable<void> roll_calls::run() {
     scheduling::backoff backoff{std::chrono::seconds{5}, std::chrono::minutes{10}};
     while (!is_stopped()) {

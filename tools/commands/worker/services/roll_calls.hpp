@@ -9,8 +9,9 @@
 
 namespace taskwire::tools::worker {
 
-/// The worker's responders, one for each queue. They give up their queues or channels if tasks need
-/// them at a broker limit, and listen again once the broker has channels to spare.
+/// The worker's roll-call responders, one for each queue. At a broker limit, the responders give up
+/// their queues or channels in favour of tasks. They listen again once the broker has channels to
+/// spare.
 /// *Lifetimes*: it must outlive its coroutines; what it gets by reference is borrowed.
 /// *Thread safety*: none; everything on the strand.
 class roll_calls : public service {
@@ -25,10 +26,10 @@ class roll_calls : public service {
     asio::awaitable<void> run();
 
     std::size_t size() const { return responders_.size(); }
-    /// See roll_call_responder.
+    /// Call it when the connection is lost; see roll_call_responder::stop_listening().
     void stop_listening();
-    /// `spare_count_max` is how many channels the broker's limit leaves beyond those needed for
-    /// tasks.
+    /// Closes the responders' channels. `spare_count_max` is how many channels the broker's limit
+    /// leaves beyond those needed for tasks.
     void give_up_channels(std::uint64_t spare_count_max);
 
   private:

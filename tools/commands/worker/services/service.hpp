@@ -15,8 +15,9 @@
 namespace taskwire::tools::worker {
 
 /// A side job of the worker. A service derives from this class and adds a coroutine `run()`, which
-/// handles the broker's errors itself and returns once is_stopped(). It sends its requests on side
-/// channels (see connections), so one that hangs holds up no task and no other service.
+/// handles the broker's errors itself and returns once is_stopped(). A service sends its requests
+/// on side channels (see connections), so a request that hangs holds up no task and no other
+/// service.
 /// *Thread safety*: none; everything on the strand.
 class service {
   protected:

@@ -48,7 +48,7 @@ asio::awaitable<void> shared_limit::prepare() {
     try {
         co_await client_.prepare();
     } catch (const error& fault) {
-        if (fault.code() == errc::cancelled) // by a stop
+        if (fault.code() == errc::cancelled) // the worker is stopping
             throw;
         on_failure(fault);
     }
@@ -107,7 +107,8 @@ asio::awaitable<void> shared_limit::check_permission() {
         context_.log.detail(
             fmt::format("cannot check the permission to publish: {}", fault.what()));
     }
-    co_await context_.pool.control().disconnect(); // an alarm may have blocked it now
+    // Disconnect, because the test message has blocked the connection if the broker has an alarm.
+    co_await context_.pool.control().disconnect();
 }
 
 void shared_limit::fail_if_forbidden(const publish_outcome& outcome) {
@@ -165,7 +166,8 @@ asio::awaitable<bool> shared_limit::record_start(clock::time_point expires_at) {
     co_return false;
 }
 
-/// AMQP does not show policies, so a message-ttl policy shows only when a record disappears early.
+/// Warns and records the start again if its record has disappeared early. That is the only sign of
+/// a message-ttl policy, because AMQP does not show policies.
 asio::awaitable<void> shared_limit::check_record(clock::time_point expires_at) {
     try {
         const std::uint64_t count = co_await client_.count_starts();

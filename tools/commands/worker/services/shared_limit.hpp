@@ -28,7 +28,8 @@ class shared_limit : public service {
     void on_main_lost(const error& cause);
     /// Call it whenever the scheduler has had an input.
     void on_scheduled();
-    /// The broker was down when the worker started, so others may still have to reclaim permits.
+    /// Call it if the broker was down when the worker started. Other workers may then still have to
+    /// reclaim their permits, so the pool treats this like any outage.
     void on_early_outage() { pool_.on_failure(clock::now()); }
     /// Waits until the worker can exit without letting another worker start a task too early. It
     /// waits two seconds at most for each record to be confirmed.
@@ -59,7 +60,7 @@ class shared_limit : public service {
     std::function<void(const advice&)> on_fatal_;
     permit_client client_;
     clock::time_point wakes_at_ = {};
-    clock::time_point occupied_until_ = {}; // at the last on_scheduled()
+    clock::time_point occupied_until_ = {}; // the pool's value at the last on_scheduled()
     wake_up recorded_;
     wake_up record_pause_;
     std::string problem_;
