@@ -273,8 +273,8 @@ asio::awaitable<void> driver::run_turn(std::string queue, lane& work) {
     std::optional<advice> problem;
     try {
         problem = co_await publish_due_runs(queue, work);
-    } catch (const turn_error& failed) {
-        problem = failed.why;
+    } catch (const advice_error& failed) {
+        problem = failed.reason();
     } catch (const usage_error& mistake) {
         problem = {mistake.what(), {}, exit_code::configuration};
     } catch (const error& fault) {

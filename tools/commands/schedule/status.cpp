@@ -134,8 +134,8 @@ asio::awaitable<void> status_check::read_queue(std::string queue) {
         for (const entry& each : options_.entries)
             if (each.queue == queue)
                 statuses_[each.key] = status_of(each, queue_history, now, options_.grace);
-    } catch (const turn_error& failed) {
-        fail(failed.why);
+    } catch (const advice_error& failed) {
+        fail(failed.reason());
     } catch (const error& fault) {
         fail(advise(fault, session_.context(reader.state_queue())));
     }

@@ -48,8 +48,8 @@ advice explain_unconfirmed(const publish_outcome& outcome, const std::string& qu
             "check that the queue exists and is available", exit_code::temporary};
 }
 
-turn_error foreign_queue_error(const std::string& queue, std::string_view evidence) {
-    return turn_error(
+advice_error foreign_queue_error(const std::string& queue, std::string_view evidence) {
+    return advice_error(
         {fmt::format("queue '{}' cannot hold the schedule's state: {}", queue, evidence),
          "delete that queue if nothing else uses it", exit_code::configuration});
 }
@@ -65,9 +65,9 @@ turn::turn(client broker, publisher& shared, std::string queue)
 asio::awaitable<bool> turn::prepare_queues(const shared_options& options, reporter& log) {
     const bool exists = co_await may_exist(broker_, queue_);
     if (!exists && !options.create)
-        throw turn_error({fmt::format("queue '{}' does not exist", queue_),
-                          "check its name; to create it, start a worker or add --create",
-                          exit_code::configuration});
+        throw advice_error({fmt::format("queue '{}' does not exist", queue_),
+                            "check its name; to create it, start a worker or add --create",
+                            exit_code::configuration});
     if (!exists) {
         check_work_queue_name(queue_);
         const std::string failed_queue = failed_queue_of(queue_);
@@ -113,7 +113,7 @@ asio::awaitable<void> turn::await_leader() {
             co_return;
         if (outcome.what() != publish_outcome::kind::nacked ||
             std::chrono::steady_clock::now() > deadline)
-            throw turn_error(on_unconfirmed(outcome, state_queue_));
+            throw advice_error(on_unconfirmed(outcome, state_queue_));
         co_await pause.wait_for(leader_pause);
     }
 }
@@ -136,11 +136,11 @@ asio::awaitable<history> turn::acquire(std::chrono::seconds wait_max) {
     co_await append(marker_type, std::string());
     std::optional<delivery> first = co_await consumer_.next_within(wait_max);
     if (!first)
-        throw turn_error({fmt::format("another consumer has held queue '{}' for {}s", state_queue_,
-                                      wait_max.count()),
-                          "the broker drops a frozen scheduler after its --heartbeat times out; "
-                          "stop any other consumer of that queue",
-                          exit_code::temporary});
+        throw advice_error({fmt::format("another consumer has held queue '{}' for {}s",
+                                        state_queue_, wait_max.count()),
+                            "the broker drops a frozen scheduler after its --heartbeat times out; "
+                            "stop any other consumer of that queue",
+                            exit_code::temporary});
     co_await take(std::move(*first));
     const delivery last = co_await read_to_end();
     last_read_ = last.id();
@@ -171,9 +171,9 @@ asio::awaitable<delivery> turn::read_to_end() {
     co_await append(marker_type, nonce);
     std::optional<delivery> marker = co_await read_up_to(nonce, marker_wait_max);
     if (!marker)
-        throw turn_error({fmt::format("queue '{}' did not return a message", state_queue_),
-                          "check its arguments with taskwire topology --schedule",
-                          exit_code::temporary});
+        throw advice_error({fmt::format("queue '{}' did not return a message", state_queue_),
+                            "check its arguments with taskwire topology --schedule",
+                            exit_code::temporary});
     co_return std::move(*marker);
 }
 
@@ -284,7 +284,7 @@ asio::awaitable<publish_outcome> turn::try_append(std::string_view type, std::st
 asio::awaitable<void> turn::append(std::string_view type, std::string body) {
     const publish_outcome outcome = co_await try_append(type, std::move(body));
     if (!outcome.confirmed())
-        throw turn_error(on_unconfirmed(outcome, state_queue_));
+        throw advice_error(on_unconfirmed(outcome, state_queue_));
 }
 
 } // namespace taskwire::tools::schedule

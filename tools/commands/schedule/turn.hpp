@@ -4,29 +4,21 @@
 #include <commands/schedule/planner.hpp>
 #include <common/cli/shared_options.hpp>
 #include <common/console/reporter.hpp>
-#include <queues/broker/advice.hpp>
+#include <queues/broker/advice_error.hpp>
 
 #include <taskwire/client.hpp>
 
 #include <asio/cancellation_signal.hpp>
 
-#include <stdexcept>
-
 namespace taskwire::tools::schedule {
 
 inline constexpr std::chrono::seconds turn_wait_max{30};
-
-struct turn_error : std::runtime_error {
-    explicit turn_error(advice cause) : std::runtime_error(cause.problem), why(std::move(cause)) {}
-
-    advice why;
-};
 
 /// One scheduler's exclusive use of a work queue's history. The history is a message in the state
 /// queue, QUEUE.schedule, which has a single active consumer. So the broker gives the turn to one
 /// scheduler at a time, and passes the turn on when that scheduler's channel or connection ends.
 /// *Lifetimes*: a turn must outlive its coroutines; the publisher is borrowed.
-/// *Errors*: throws turn_error or taskwire::error.
+/// *Errors*: throws advice_error or taskwire::error.
 class turn {
   public:
     /// All turns use the `shared` publisher, which the first turn opens. Besides the publisher's
