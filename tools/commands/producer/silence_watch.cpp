@@ -167,8 +167,8 @@ asio::awaitable<void> silence_watch::check() {
 asio::awaitable<silence_watch::verdict> silence_watch::sample() {
     const auto counts = co_await read_counts(replies_.connection(), options_.queue);
     const bool has_backlog = counts && counts->ready > 0;
-    // While the queue has ready tasks, one roll call is enough to explain the silence. The roll
-    // call is repeated only when the number of consumers changes.
+    // While the queue has ready tasks, one roll call is enough to explain why no replies arrive.
+    // The roll call is repeated only when the number of consumers changes.
     if (!has_backlog || counts->consumers != consumers_) {
         const stats::rigor effort = detector_.next_rigor();
         const std::vector<std::string> names{options_.queue};

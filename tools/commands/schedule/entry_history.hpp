@@ -29,8 +29,8 @@ class entry_history {
     /// The time up to which runs were published or skipped. Only ranges that had started by `time`
     /// count.
     std::optional<instant> end(instant time = instant::max()) const;
-    /// True if the runs after end() still have to be published. False if the entry is new, was
-    /// removed, or was last scheduled with other times.
+    /// True if the runs that the entry has missed since end() must be published. False if the
+    /// entry starts from now, because it is new, was removed, or has changed its times.
     bool is_scheduled() const;
     /// Detects a scheduler whose clock is ahead: returns the end of the entry's most recently
     /// written range if that end is more than clock_skew_max in the future.

@@ -79,7 +79,7 @@ struct cancel_progress {
 
     std::string refusal = {};           // why the worker does not take part; "" if it does
     std::uint64_t part_count = 0;       // how many parts of the selection the worker has received
-    std::uint64_t leaving = 0;          // selected tasks that are on their way back to a queue
+    std::uint64_t leaving = 0;          // tasks to cancel that the worker is republishing
     std::uint64_t ending = 0;           // cancelled tasks that are not in the failed queue yet
     std::vector<found_task> found = {}; // the next found tasks that `cancel` has not yet received
 };

@@ -107,7 +107,8 @@ asio::awaitable<bool> queue_pass::has_alarm() {
     while (is_probing_ && !copies_.is_blocked()) // until the confirm timeout at most
         co_await probe_changed_.wait();
     const bool is_blocked = copies_.is_blocked();
-    // Unless `copies_` is the outlet, its connection is closed to leave room for the outlet's.
+    // If tasks leave the queue through another channel, this connection is closed, so that the
+    // user's connection limit leaves room for that channel's connection.
     if (is_blocked || !*is_returned || plan_.outlet != &copies_)
         co_await copies_.disconnect();
     co_return is_blocked;

@@ -50,7 +50,7 @@ class hidden_tasks {
 
     std::set<std::string> workers_;
     balance last_;
-    std::size_t streak_ = 0; // consecutive samples with the balance last_
+    std::size_t streak_ = 0; // how many consecutive samples have had the counts in last_
     std::optional<balance> believed_;
     /// True if, since believed_ was last set, a sample has shown both a new balance and ready
     /// tasks.

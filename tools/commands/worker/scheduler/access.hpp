@@ -42,8 +42,8 @@ struct fetching {
 
 /// How the worker takes tasks from one queue; std::monostate while the queue is closed.
 ///
-/// The rule is that the credit which the worker has given the broker never exceeds its room. Only a
-/// pinned consumer is exempt. Credit cannot be withdrawn safely: a delivery that is in flight
+/// The worker never gives the broker credit for more tasks than it has room to start. Only a
+/// pinned_consumer is exempt. Credit cannot be withdrawn safely: a delivery that is in flight
 /// during a cancel is redelivered, and RabbitMQ up to 4.2 counts that as a failed delivery. So
 /// where several queues or a batch compete for the room, the worker gives credit only for one fetch
 /// at a time.

@@ -147,7 +147,7 @@ class child_supervisor {
     enum class run_stage { queued, sent, read };
     struct run_state {
         run_stage stage = run_stage::queued;
-        time_point unread_at = {}; // the last time at which the request was known to be unread
+        time_point unread_at = {}; // when the child was last seen not to have read the request
         time_point timeout_at = never;
         time_point check_at = never;
         backoff check_pause{std::chrono::milliseconds{10}, std::chrono::milliseconds{100}};

@@ -230,8 +230,9 @@ bool scheduler::is_surplus(const task& held_task) const {
 /// be redelivered if a suspect crashed the worker.
 void scheduler::hand_back_surplus() {
     const task* const suspect = find_suspect();
-    // With a prefetch, tasks are handed back for a suspect only while nothing runs. If a run
-    // crashed the worker during the hand-back, all prefetched tasks would be duplicated.
+    // A suspect, a task with one crash left, must run alone. With a prefetch, the other tasks are
+    // handed back only while nothing runs: a crash between publishing their copies and
+    // acknowledging the originals would duplicate them all.
     const bool clears_way = suspect != nullptr && consumers_.is_quiet(room_) &&
                             (!options_.prefetches() || slots_.busy_count() == 0);
     if ((!drain_.is_on && !clears_way && !is_any_paused()) || awaits_quiet())

@@ -11,11 +11,11 @@ namespace taskwire::tools::scheduling {
 
 /// Decides for one queue how long the deliveries of a lost connection may still come back.
 ///
-/// A lost connection is assumed to have had unsettled deliveries, unless the broker has answered
-/// the idle worker since the last delivery. The tasks that the worker holds are no proof, because a
-/// frozen node also loses acknowledgements and deliveries. The broker requeues all deliveries of a
-/// node together, so the first redelivery ends the wait. If other workers receive the redeliveries,
-/// the wait lasts for `wait_max`.
+/// A lost connection is assumed to have had unsettled deliveries, unless the worker was idle and
+/// got a reply from the broker after its last delivery. The worker's own list of tasks cannot show
+/// what is unsettled, because a frozen node also loses acknowledgements and deliveries. The broker
+/// requeues all deliveries of a node together, so the first redelivery ends the wait. If other
+/// workers receive the redeliveries, the wait lasts for `wait_max`.
 /// *Thread safety*: none.
 class lost_deliveries {
   public:

@@ -271,9 +271,9 @@ void permit_pool::on_failure(time_point now) {
 
 // --- acquiring permits
 
-/// An attempt to acquire permits starts by counting the taken permits, which is cheaper than
-/// subscribing and does not disturb the attempts of other workers. Waiting workers try for one
-/// permit each, so that they can all succeed.
+/// A permit is a consumer on the limit's queue. An attempt to acquire permits first counts the
+/// consumers, which is cheaper than subscribing and does not raise the count that other workers
+/// see. Waiting workers try for one permit each, so that they can all succeed.
 void permit_pool::on_first_count(std::uint64_t taken, time_point now) {
     const std::uint64_t available = std::max<std::uint64_t>(
         saturating_sub(limit_.count + dead_count_, taken), now >= roll_call_at_ ? 1 : 0);

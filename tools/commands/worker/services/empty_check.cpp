@@ -206,8 +206,9 @@ asio::awaitable<bool> empty_check::are_retry_queues_empty(work_queue& queue) {
     co_return are_empty;
 }
 
-/// On a consumer's own channel, the answer arrives after any deliveries in transit. Without a
-/// consumer, only the leader's answer to a basic.get proves that the queue is empty.
+/// Asks for the message count on each consumer's own channel, where the count arrives after any
+/// deliveries in transit. Without a consumer, only the leader's answer to a basic.get proves that
+/// the queue is empty.
 asio::awaitable<bool> empty_check::is_queue_empty(const work_queue& queue, bool needs_proof) {
     if (context_.tasks.is_handing_back() || context_.outages.awaits_queue(queue.name) ||
         context_.intake.is_lending())

@@ -45,9 +45,9 @@ void pause_watch::set_announced(bool is_announced) {
         wake();
 }
 
-/// Starts a check if the last answer is stale. The task waits for the check if that answer has
-/// expired, or if the worker is idle: an idle worker reads the pause marker on its main connection,
-/// which takes only a moment.
+/// Reads the pause marker again unless the last reading is fresh. The task waits for the result
+/// only if the last reading is too old to trust, or if the worker is idle: an idle worker reads the
+/// marker on its main connection, which takes only a moment.
 void pause_watch::on_delivery() {
     if (is_forbidden_ || borrows_channel_ || is_fresh() || is_stopped())
         return;

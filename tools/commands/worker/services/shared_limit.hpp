@@ -21,8 +21,8 @@ class shared_limit : public service {
 
     /// Opens the channel for permits, before optional channels can use up the broker's limit.
     asio::awaitable<void> prepare();
-    /// Call it before the worker takes tasks. It calls `on_fatal` if the user may not record
-    /// starts.
+    /// Call it before the worker takes tasks. Calls `on_fatal` if the broker's user may not
+    /// publish the messages in which a shared rate records the start of tasks.
     asio::awaitable<void> check_permission();
     asio::awaitable<void> run();
     void on_main_lost(const error& cause);
