@@ -32,8 +32,8 @@ def new_task(*words):
                           text=True, timeout=PATIENCE_S)
 
 
-def ready_tasks():
-    rows = broker("ctl", "-q", "list_queues", "name", "messages", "durable", "type").splitlines()
+def queue_properties():
+    rows = broker("ctl", "-q", "list_queues", "name", "durable", "type").splitlines()
     return [row.split("\t")[1:] for row in rows if row.startswith("task_queue\t")]
 
 
@@ -67,6 +67,14 @@ class Examples(unittest.TestCase):
     def tearDown(self):
         broker("ctl", "-q", "delete_queue", "task_queue")
 
+    def assert_next_task(self, body):
+        """A requeued task comes before a new one. A quorum queue's counts lag, so they prove less."""
+        self.assertEqual(new_task("later").returncode, 0)
+        worker = Worker()
+        lines = [worker.line() for _ in range(2)]
+        worker.interrupt()
+        self.assertEqual(lines[1], "Received a message: " + body)
+
     def test_tasks_are_sent_done_and_acknowledged(self):
         worker = Worker()
         self.assertEqual(worker.line(), " [*] Waiting for messages. To exit press CTRL+C")
@@ -78,7 +86,8 @@ class Examples(unittest.TestCase):
                          ["Received a message: A short task.", "Done",
                           "Received a message: hello", "Done"])
         self.assertEqual(worker.interrupt(), 0)
-        self.assertEqual(ready_tasks(), [["0", "true", "quorum"]])
+        self.assertEqual(queue_properties(), [["true", "quorum"]])
+        self.assert_next_task("later")
 
     def test_a_task_that_was_interrupted_is_not_lost(self):
         self.assertEqual(new_task("long" + "." * 100).returncode, 0)
@@ -87,7 +96,7 @@ class Examples(unittest.TestCase):
         self.assertEqual(worker.line(), "Received a message: long" + "." * 100)
         self.assertEqual(worker.interrupt(), 0)
         self.assertIsNone(worker.line())
-        self.assertEqual(ready_tasks(), [["1", "true", "quorum"]])
+        self.assert_next_task("long" + "." * 100)
 
 
 class Overview(unittest.TestCase):
