@@ -13,8 +13,8 @@ function(taskwire_require_feature result description source) # [OTHER-REMEDY]
         unset(${result} CACHE) # so the next run tries again
         # CMake does not wrap a message that starts with a space.
         message(FATAL_ERROR " ${CMAKE_CXX_COMPILER_ID} ${CMAKE_CXX_COMPILER_VERSION} cannot compile "
-            "C++20's ${description}. Set CMAKE_CXX_COMPILER to a newer compiler, such as GCC 12 or "
-            "clang 19${ARGN}.")
+            "C++20's ${description}. Delete the build directory, and set CMAKE_CXX_COMPILER to a "
+            "newer compiler, such as GCC 12 or clang 19${ARGN}.")
     endif()
 endfunction()
 
