@@ -172,8 +172,8 @@ class BenchTest(unittest.TestCase):
         self.assertEqual(report["verify"], self.CLEAN)
 
     def test_consume_until_the_time_is_over(self):
-        report, _ = report_of("consume", "-C", "20000", "-q", "1", "-z", "200ms", "--verify")
-        self.assertLess(report["consumed"]["messages"], 20000)
+        report, _ = report_of("consume", "-C", "4000", "-q", "1", "-z", "200ms", "--verify")
+        self.assertLess(report["consumed"]["messages"], 4000)
         self.assertEqual(report["verify"], self.CLEAN)
 
     def test_both(self):
