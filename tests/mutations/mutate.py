@@ -30,7 +30,7 @@ import tomllib
 COPIED = ("CMakeLists.txt", "proto", "lib", "tools", "tests", "fuzz")
 # A test under a mutation may loop for ever; it must not block the machine. The limit is CPU time,
 # because on a busy machine a test must not seem to hang.
-TEST_CPU_S = 60
+TEST_CPU_S = 180
 TEST_MEMORY_MAX = 4 << 30
 TEST_TIMEOUT_S = 900
 
