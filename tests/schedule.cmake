@@ -6,20 +6,20 @@ set(tests_over_a_minute fuzz package-static package-debian released.headers tidy
     chaos.children chaos.cluster chaos.schedules chaos.shared_limits chaos.cluster_calls
     chaos.cluster_limits everyday everyday-cluster everyday-cluster-short loop.examples
     testing.faults
-    bench-modes_and_report broker-classic_queue_node_down delete-queue_and_leftovers
-    producer-broker_faults producer-results_in_node_outage stats-roll_call_on_lost_node
-    wait-until_done worker-background_services worker-consumer_timeout worker-health_and_metrics
-    worker-option_combinations worker-reconnect worker-retries worker-scheduling_edge_cases
-    worker-stop_with_broken_output worker-unresponsive_broker)
+    bench-modes_and_report broker-classic_queue_node_down failed-list_retry_remove
+    pause_resume-workers_and_outages producer-broker_faults producer-results_in_node_outage
+    stats-roll_call_on_lost_node worker-background_services worker-consumer_timeout
+    worker-health_and_metrics worker-option_combinations worker-reconnect worker-retries
+    worker-scheduling_edge_cases worker-stop_with_broken_output worker-unresponsive_broker)
 set(tests_over_ten_seconds captures captures-rest lib.client lib.loss blocking.scripted
     blocking.slow-exit tools.process manual.recipes chaos.schedule_deploys v5.peers v5.management
     testing.in-process broker.recovery package-site
     broker-hosted_policies broker-password_rotation broker-server_settings cancel-queued_and_running
-    commands-beside_live_workers commands-result_faults failed-list_retry_remove
-    management-http_client management-queue_listing pause_resume-workers_and_outages
+    commands-beside_live_workers commands-result_faults delete-queue_and_leftovers
+    management-http_client management-queue_listing move-between_queues
     peek-side_effects producer-lost_results producer-publishing purge-ready_waiting_failed
     schedule-recurring_tasks status-counts_and_workers top-screen_and_pipe topology-policy_audit
-    worker-delays_and_priorities worker-queues_rate_and_batches worker-running_tasks
+    wait-until_done worker-delays_and_priorities worker-queues_rate_and_batches worker-running_tasks
     worker-shared_limits worker-stay_open)
 
 # These mostly wait for timers, so more of them fit beside each other.
