@@ -181,7 +181,13 @@ TEST_SUITE("client") {
     }
 
     TEST_CASE("what a broker no longer knows or permits is left out, the rest is restored") {
-        const private_broker node{"TASKWIRE_BROKER_PLUGINS=rabbitmq_random_exchange"};
+        const auto transient_queues = [](bool are_permitted) {
+            return " TASKWIRE_BROKER_ERL_ARGS='-rabbit permit_deprecated_features "
+                   "#{transient_nonexcl_queues=>" +
+                   std::string(are_permitted ? "true" : "false") + "}'";
+        };
+        const private_broker node{"TASKWIRE_BROKER_PLUGINS=rabbitmq_random_exchange" +
+                                  transient_queues(true)};
         restored with{node.options()};
         const std::vector<std::string> random{"any", "any 2", "any 3", "any 4", "any 5"};
         for (const auto& name : random)
@@ -195,9 +201,7 @@ TEST_SUITE("client") {
         const auto version = other.near.server_properties().find("version");
         const bool forbids = !version->as_string().value_or("").starts_with("4.0.");
         node.kill();
-        node.resume("TASKWIRE_BROKER_PLUGINS= TASKWIRE_BROKER_ERL_ARGS='-rabbit "
-                    "permit_deprecated_features #{transient_nonexcl_queues=>" +
-                    std::string(forbids ? "false" : "true") + "}'");
+        node.resume("TASKWIRE_BROKER_PLUGINS=" + transient_queues(!forbids));
         const auto report = with.seen.recovered();
         const auto has_failed = [&](std::string_view what) {
             return std::ranges::count(report.failures, what,

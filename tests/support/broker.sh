@@ -97,6 +97,15 @@ await_false() { # await_false PREDICATE
     done
 }
 
+# RabbitMQ 4.3 refuses a queue that is neither durable nor exclusive, but Debian's build is patched
+# to accept it. Prints the Erlang arguments that restore RabbitMQ's own default.
+upstream_defaults() {
+    local folders=("$root"/usr/lib/rabbitmq/lib/rabbitmq_server-*)
+    if [[ -d ${folders[0]} ]] && dpkg --compare-versions "${folders[0]##*-}" ge 4.3; then
+        echo '-rabbit permit_deprecated_features #{transient_nonexcl_queues=>false}'
+    fi
+}
+
 # The caller's Erlang and RabbitMQ settings must not affect the node, nor the reverse.
 node_env() {
     unset NOTIFY_SOCKET ERL_LIBS ERL_FLAGS ERL_AFLAGS ERL_ZFLAGS "${!RABBITMQ_@}"
@@ -118,9 +127,10 @@ node_env() {
     # to a file that no test reads, and node.log comes from a handler without limits.
     local handler='{handler,lossless,logger_std_h,#{level=>info,formatter=>{rabbit_logger_text_fmt,#{}},'
     handler+='config=>#{burst_limit_enable=>false,drop_mode_qlen=>1000000000,flush_qlen=>1000000000}}}'
-    # Two schedulers keep the memory small.
-    export RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS="-kernel inet_dist_use_interface {${address//./,}} \
-        -kernel logger [$handler] +S 2:2 -start_epmd false ${TASKWIRE_BROKER_ERL_ARGS:-}"
+    # Two schedulers keep the memory small. If a setting is given twice, the first value applies.
+    RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS="-kernel inet_dist_use_interface {${address//./,}} \
+        -kernel logger [$handler] +S 2:2 -start_epmd false ${TASKWIRE_BROKER_ERL_ARGS:-} $(upstream_defaults)"
+    export RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS
 }
 
 is_conda() { [[ $root && -d $root/conda-meta ]]; }

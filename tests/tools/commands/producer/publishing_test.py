@@ -315,7 +315,9 @@ class ProducerTest(unittest.TestCase):
                                       "  is it running? set --url or $AMQP_URL\n")
 
     def test_a_queue_with_other_arguments_is_used_as_it_is(self):
-        self.declare(durable=False, arguments={"x-max-length": 1000})
+        version = self.connection._impl.server_properties["version"]  # pika has no public name
+        has_transient_queues = [int(part) for part in version.split(".")[:2]] < [4, 3]
+        self.declare(durable=not has_transient_queues, arguments={"x-max-length": 1000})
         done = producer("--create", self.queue, "a")
         self.assertEqual(done.code, 0, done.stderr)
         self.assertNotIn("created", done.stderr)

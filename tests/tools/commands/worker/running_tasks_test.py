@@ -186,7 +186,7 @@ class Commands(WorkerCase):
         self.assertEqual(out, b"1 task\n")
 
     def test_a_queue_of_other_arguments_is_used_as_it_is(self):
-        self.channel.queue_declare(self.queue, durable=False,
+        self.channel.queue_declare(self.queue, durable=self.version >= (4, 3),  # 4.3 has no transient ones
                                    arguments={"x-max-length": 5, "x-queue-type": "classic"})
         self.publish(b"task")
         out, err = self.work("--exit-when-empty", self.queue, "cat")
@@ -318,8 +318,8 @@ class Failures(WorkerCase):
 
     def test_a_failed_queue_that_refuses_keeps_the_task_where_it_is(self):
         self.given(b"bad")
-        self.channel.queue_declare(self.failed, arguments={"x-max-length": 0,
-                                                           "x-overflow": "reject-publish"})
+        self.channel.queue_declare(self.failed, durable=True,
+                                   arguments={"x-max-length": 0, "x-overflow": "reject-publish"})
         for options in ([], ["--drain-timeout", "100ms"]):
             with self.subTest(options):
                 process = self.start("--retry", "none", *options, self.queue, "false")
