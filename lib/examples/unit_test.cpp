@@ -16,7 +16,10 @@ void bill_orders(const taskwire::client_options& options, const std::function<bo
         if (!order)
             continue;
         const auto invoice = "invoice for " + std::string{order->body()};
-        if (invoices.publish({.routing_key = "invoices"}, {}, invoice).confirmed())
+        const auto outcome =
+            invoices.publish({.routing_key = "invoices", .mandatory = true},
+                             {.delivery_mode = taskwire::delivery_mode::persistent}, invoice);
+        if (outcome.confirmed())
             orders.ack(*order);
         else
             orders.nack(*order, true);

@@ -74,6 +74,8 @@ class broker {
     /// Throws, once, if a client has used a feature that is not implemented. All calls that fill,
     /// inspect, wait for or disturb the broker check this first.
     void verify() const;
+    /// Accepts queues that are neither durable nor exclusive, as RabbitMQ does before 4.3.
+    void permit_transient_queues();
 
     /// Declares a durable queue.
     void declare_queue(std::string_view queue, table_view arguments = {});

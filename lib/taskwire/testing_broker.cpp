@@ -71,6 +71,10 @@ void broker::verify() const {
     server_->inspect(checked([](server&) {}));
 }
 
+void broker::permit_transient_queues() {
+    server_->change(checked([](server& state) { state.host.permit_transient_queues(); }));
+}
+
 void broker::declare_queue(std::string_view queue, table_view arguments) {
     const spec::queue::declare method{.queue = queue, .durable = true, .arguments = arguments};
     server_->change(checked([&](server& state) { state.host.declare(method, nullptr); }));

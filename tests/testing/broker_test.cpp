@@ -103,8 +103,18 @@ TEST_CASE("nacks and cancels come on command") {
     broker.wait_for_messages("jobs");
 }
 
+TEST_CASE("a declaration that differs is refused with both values") {
+    testing::broker broker;
+    broker.fill("jobs", {"a"});
+    CHECK_THROWS_WITH(broker.declare_queue("jobs", table{{"x-queue-type", "quorum"}}),
+                      doctest::Contains("'jobs': received 'quorum' but current is 'classic'"));
+    CHECK_THROWS_WITH(broker.declare_queue("jobs", table{{"x-message-ttl", 2s}}),
+                      doctest::Contains("received '2000' but current is none"));
+}
+
 TEST_CASE("a client restores a transient queue after an outage") {
     testing::broker broker;
+    broker.permit_transient_queues();
     const blocking::client client{broker.options()};
     client.request(spec::queue::declare{"jobs"});
     const auto consumer = client.open_consumer("jobs");
@@ -129,7 +139,8 @@ TEST_CASE("the client and the test both learn the name of a missing feature") {
         CHECK_THROWS_WITH(broker.wait_for_messages("jobs"), doctest::Contains(name));
     };
     const auto declare = [&](const table& arguments) {
-        client.request(spec::queue::declare{.queue = "other", .arguments = arguments});
+        client.request(
+            spec::queue::declare{.queue = "other", .durable = true, .arguments = arguments});
     };
     check_missing("'x-max-length-bytes'", [&] { declare({{"x-max-length-bytes", 1}}); });
     check_missing("'stream'", [&] { declare({{"x-queue-type", "stream"}}); });

@@ -1,4 +1,9 @@
 // The flags and arguments of queues.
+#include <asio/thread_pool.hpp>
+#include <asio/use_future.hpp>
+
+#include <taskwire/connection.hpp>
+#include <taskwire/detail/server_version.hpp>
 #include <testing/site.hpp>
 
 namespace taskwire::test {
@@ -65,6 +70,25 @@ TEST_CASE_FIXTURE(site, "inequivalent and invalid declarations are refused") {
         CHECK(thrown_by([&] { return new_queue(invalid); }).code() ==
               reply_code::precondition_failed);
     }
+}
+
+TEST_CASE_FIXTURE(site, "since RabbitMQ 4.3, a new queue must be durable or exclusive") {
+    asio::thread_pool pool{1};
+    const auto link =
+        connection::connect(pool.get_executor(), broker.options().connect, asio::use_future).get();
+    const auto version = detail::server_version(link.server_properties());
+    link.close(asio::use_future).get();
+
+    const spec::queue::declare transient{.queue = declared.emplace_back(new_name())};
+    const blocking::client other{broker.options()};
+    if (version >= std::array{4U, 3U, 0U}) {
+        const auto fault = thrown_by([&] { return other.request(transient); });
+        CHECK(fault.code() == reply_code::internal_error);
+        CHECK(says(fault, "transient_nonexcl_queues"));
+    } else {
+        CHECK_NOTHROW(other.request(transient));
+    }
+    CHECK(refusal(spec::queue::declare{.queue = new_queue()}) == reply_code::precondition_failed);
 }
 
 TEST_CASE_FIXTURE(site, "an exclusive queue belongs to its connection") {

@@ -92,10 +92,10 @@ queue_settings::queue_settings(const spec::queue::declare& method)
 void queue_settings::require_same(const spec::queue::declare& method) const {
     const queue_settings other{method};
     const auto entity = label("queue", method.queue);
-    require_equivalent(is_durable == other.is_durable, "durable", entity);
-    require_equivalent(is_auto_delete == other.is_auto_delete, "auto_delete", entity);
+    require_equivalent(is_durable, other.is_durable, "durable", entity);
+    require_equivalent(is_auto_delete, other.is_auto_delete, "auto_delete", entity);
     for_each_argument([&](std::string_view name, auto member) {
-        require_equivalent(this->*member == other.*member, name, entity);
+        require_equivalent(this->*member, other.*member, name, entity);
     });
 }
 

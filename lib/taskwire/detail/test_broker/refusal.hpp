@@ -1,5 +1,8 @@
 #pragma once
 
+#include <chrono>
+#include <concepts>
+#include <optional>
 #include <stdexcept>
 #include <string>
 #include <string_view>
@@ -29,12 +32,31 @@ inline std::string label(std::string_view kind, std::string_view name) {
     return std::string{kind}.append(" '").append(name).append("'");
 }
 
+/// A flag or an argument of a declaration, for an error text.
+template <class Value>
+std::string quoted_value(const Value& value) {
+    if constexpr (std::same_as<Value, bool>)
+        return value ? "'true'" : "'false'";
+    else if constexpr (std::integral<Value>)
+        return quoted_value(std::to_string(value));
+    else if constexpr (std::same_as<Value, std::chrono::milliseconds>)
+        return quoted_value(value.count());
+    else
+        return std::string{"'"}.append(value).append("'");
+}
+
+template <class Value>
+std::string quoted_value(const std::optional<Value>& value) {
+    return value ? quoted_value(*value) : "none";
+}
+
 /// Refuses a declaration that differs from the existing queue or exchange.
-inline void require_equivalent(bool is_equal, std::string_view argument,
-                               const std::string& entity) {
-    if (!is_equal)
+void require_equivalent(const auto& current, const auto& received, std::string_view argument,
+                        const std::string& entity) {
+    if (current != received)
         throw refusal{reply_code::precondition_failed,
-                      label("inequivalent arg", argument) + " for " + entity};
+                      label("inequivalent arg", argument) + " for " + entity + ": received " +
+                          quoted_value(received) + " but current is " + quoted_value(current)};
 }
 
 inline void require_unreserved(std::string_view kind, std::string_view name) {

@@ -57,10 +57,10 @@ void router::declare(const spec::exchange::declare& method) {
     }
     const auto& existing = find(method.exchange);
     const auto entity = label("exchange", method.exchange);
-    require_equivalent(existing.type == method.type, "type", entity);
-    require_equivalent(existing.is_durable == method.durable, "durable", entity);
-    require_equivalent(existing.is_auto_delete == method.auto_delete, "auto_delete", entity);
-    require_equivalent(existing.is_internal == method.internal, "internal", entity);
+    require_equivalent(existing.type, method.type, "type", entity);
+    require_equivalent(existing.is_durable, method.durable, "durable", entity);
+    require_equivalent(existing.is_auto_delete, method.auto_delete, "auto_delete", entity);
+    require_equivalent(existing.is_internal, method.internal, "internal", entity);
 }
 
 void router::remove(const spec::exchange::delete_& method) {

@@ -18,10 +18,8 @@ refusal locked(std::string_view name) {
 queue& virtual_host::declare(const spec::queue::declare& method, const link* client) {
     if (!method.passive) {
         require_unreserved("queue name", method.queue);
-        if (method.queue.empty())
-            return add(unique_name("amq.gen-"), method, client);
         if (!queues_.contains(method.queue))
-            return add(std::string{method.queue}, method, client);
+            return create(method, client);
     }
     queue& existing = access(method.queue, client);
     if (!method.passive) {
@@ -31,6 +29,17 @@ queue& virtual_host::declare(const spec::queue::declare& method, const link* cli
     }
     existing.last_used = now_;
     return existing;
+}
+
+queue& virtual_host::create(const spec::queue::declare& method, const link* client) {
+    const auto name = method.queue.empty() ? unique_name("amq.gen-") : std::string{method.queue};
+    if (!method.durable && !method.exclusive && !permits_transient_queues_)
+        throw refusal{reply_code::internal_error,
+                      "Feature `transient_nonexcl_queues` is deprecated, and RabbitMQ 4.3 refuses "
+                      "it. Make " +
+                          label("queue", name) +
+                          " durable or exclusive, or call broker.permit_transient_queues()"};
+    return add(name, method, client);
 }
 
 queue& virtual_host::add(const std::string& name, const spec::queue::declare& method,

@@ -24,6 +24,7 @@ class virtual_host {
 
     explicit virtual_host(broker_time start) : now_(start) {}
 
+    void permit_transient_queues() { permits_transient_queues_ = true; }
     queue& declare(const spec::queue::declare& method, const link* client);
     /// Adds a queue under any name, also a reserved one.
     queue& add(const std::string& name, const spec::queue::declare& method, const link* client);
@@ -48,12 +49,14 @@ class virtual_host {
     router exchanges;
 
   private:
+    queue& create(const spec::queue::declare& method, const link* client);
     publish_result route(const message& item);
     void route_dead_letter(const queue& source, dead_letter letter);
 
     queue_map queues_;
     broker_time now_;
     std::uint64_t name_count_ = 0;
+    bool permits_transient_queues_ = false;
 };
 
 } // namespace taskwire::detail::test_broker
