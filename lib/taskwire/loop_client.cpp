@@ -79,7 +79,17 @@ struct loop_client::state {
 
     template <class Method>
     void settle(proto::channel_id channel, const Method& method) {
-        thread->post([this, channel, method] { core.consumers().settle(channel, method); });
+        thread->post([this, channel, method] {
+            if (core.consumers().is_foreign(channel))
+                loop.post([this] { report_foreign_delivery(Method::name); });
+            else
+                core.consumers().settle(channel, method);
+        });
+    }
+
+    void report_foreign_delivery(std::string_view method) const {
+        report(method, detail::failure_with(make_error_code(std::errc::invalid_argument),
+                                            "settle a delivery on the client that received it"));
     }
 
     void shut_down(time_point deadline) {
@@ -167,6 +177,8 @@ void loop_client::send(proto::encoded_method method,
     const auto done = [&self, id = method.id, key = self.loop.keep(std::move(on_reply))](
                           const failure& fault, const proto::event::reply* answer) {
         auto copy = fault ? detail::loop_reply{} : copy_reply(id, *answer, self.core.client());
+        if (id == spec::basic::get::id)
+            self.core.consumers().record_origin(copy.message.message.channel());
         self.loop.post([&self, id, key, fault, copy = std::move(copy)]() mutable {
             self.complete(key, spec::method_name(id), fault, std::move(copy));
         });

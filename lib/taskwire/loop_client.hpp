@@ -142,7 +142,7 @@ class loop_client {
     void cancel(consumer_id consumer);
 
     /// Acknowledges a delivery. Like the next three it does nothing if the delivery is settled, or
-    /// if the broker has taken it back.
+    /// if the broker has taken it back. The delivery of another client is reported to `on_error`.
     void ack(delivery_id message);
     /// Also acknowledges all earlier deliveries of the same consumer.
     void ack_up_to(delivery_id message);

@@ -36,6 +36,37 @@ TEST_CASE("queue_name follows a server-named queue through a reconnect") {
     CHECK(says(thrown_by([&] { return client.consume("", {}, [](const delivery&) {}); }), "reply"));
 }
 
+TEST_CASE("settling the delivery of another client is an error, but settling a stale one is not") {
+    testing::broker broker;
+    broker.fill("jobs", {"a"});
+    broker.fill("own", {"b"});
+    std::vector<std::string> errors;
+    std::vector<delivery_id> received;
+    loop_client client{broker.options(), {.on_error = [&](const failure& fault) {
+                           errors.push_back(describe(fault));
+                       }}};
+    SUBCASE("from a consumer") {
+        client.consume("own", {}, [&](const delivery& message) { received.push_back(message); });
+    }
+    SUBCASE("from basic.get") {
+        client.request(spec::basic::get{"own"}, [&](const failure&, const got& reply) {
+            received.push_back(reply.message);
+        });
+    }
+    broker.wait_until([&] { return !client.dispatch() && !received.empty(); });
+    broker.drop_connections();
+
+    const blocking::client other{broker.options()};
+    client.ack(received.front());
+    client.ack(testing::make_delivery("c"));
+    client.ack(other.request(spec::basic::get{"jobs"}).message);
+    client.close();
+    broker.wait_until([&] { return !client.dispatch() && client.is_closed(); });
+    REQUIRE(errors.size() == 1);
+    CHECK(errors[0].find("on the client that received it") != std::string::npos);
+    CHECK(broker.stats("jobs").unacknowledged == 1);
+}
+
 TEST_CASE("a relay needs no restart and loses nothing, wherever the connection is lost") {
     const auto result = testing::sweep([](testing::broker& broker) {
         broker.fill("inbox", {"a", "b"});

@@ -6,6 +6,7 @@
 #include <optional>
 
 #include <taskwire/detail/channel_core.hpp>
+#include <taskwire/detail/epoch_range.hpp>
 
 namespace taskwire::detail {
 namespace {
@@ -20,7 +21,7 @@ constexpr std::size_t pieces_max = 64;
 proto::connection session::new_machine() const {
     static std::atomic<std::uint64_t> connections{0};
     auto options = options_.protocol;
-    options.epoch_first = (++connections << 32U) + 1;
+    options.epoch_first = first_epoch_of(++connections);
     return {std::move(options), now()};
 }
 

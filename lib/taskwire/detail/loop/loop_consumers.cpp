@@ -2,6 +2,7 @@
 
 #include <taskwire/detail/channel_core.hpp>
 #include <taskwire/detail/commit_wait.hpp>
+#include <taskwire/detail/epoch_range.hpp>
 #include <taskwire/detail/session.hpp>
 
 namespace taskwire::detail {
@@ -34,6 +35,15 @@ bool loop_consumers::prepare_disconnect() {
             if (needs_commit_wait(*consumer.core))
                 close_after_commit(consumer.core);
     return commit_wait_count_ == 0;
+}
+
+void loop_consumers::record_origin(proto::channel_id channel) {
+    origins_.insert(connection_number_of(channel.epoch));
+}
+
+bool loop_consumers::is_foreign(proto::channel_id channel) const {
+    const auto origin = connection_number_of(channel.epoch);
+    return origin != 0 && !origins_.contains(origin);
 }
 
 void loop_consumers::close_after_commit(const std::shared_ptr<consumer_core>& core) {
@@ -71,6 +81,7 @@ void loop_consumers::follow_channel(entry& consumer) {
 /// it. The job may refer to `consumer`, which does not change until the loop has finished the
 /// batch.
 void loop_consumers::hand_over(const entry& consumer, delivery message) {
+    record_origin(message.channel());
     thread_.loop.post([&consumer, is_settled = consumer.core->options().no_ack,
                        message = std::move(message)]() mutable {
         if (is_settled || !consumer.channel->why_ended().get())

@@ -4,6 +4,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <set>
 
 #include <taskwire/detail/client_core.hpp>
 #include <taskwire/detail/loop/client_thread.hpp>
@@ -37,6 +38,11 @@ class loop_consumers {
     void cancel_dispensable();
     /// Returns false while a cancelled consumer waits for the commit of its acknowledgements.
     bool prepare_disconnect();
+
+    /// Records that the program gets a delivery from this channel.
+    void record_origin(proto::channel_id channel);
+    /// True if a delivery from this channel belongs to another client.
+    bool is_foreign(proto::channel_id channel) const;
 
     /// `Method` is basic.ack, basic.nack or basic.reject.
     template <class Method>
@@ -73,6 +79,7 @@ class loop_consumers {
     std::size_t commit_wait_count_ = 0;
     std::map<std::uint64_t, entry> consumers_; ///< by number
     std::map<std::uint64_t, entry*> by_epoch_; ///< by the epoch of `entry::channel`
+    std::set<std::uint64_t> origins_; ///< the numbers of the connections that have delivered
 };
 
 } // namespace taskwire::detail
