@@ -56,6 +56,7 @@ std::string start_of(std::string_view body) {
 failed_task describe(const delivery& task) {
     failed_task result;
     result.id = task_id_of(task);
+    result.is_named_by_hash = !message_id_of(task.properties());
     result.body_size = task.body().size();
     result.body_start = start_of(task.body());
     failure_record failure = failure_of(task);

@@ -15,6 +15,7 @@ namespace taskwire::tools::failed {
 struct failed_task {
     /// The message id. A task without one is named by the SHA-256 of its body.
     std::string id = {};
+    bool is_named_by_hash = false;
     std::string error = {};                     // one line; "" if nobody says why
     std::uint64_t failed_at_s = 0;              // since 1970; 0: unknown
     std::optional<std::uint64_t> attempts = {}; // absent: no worker has noted any

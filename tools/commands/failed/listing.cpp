@@ -34,8 +34,11 @@ constexpr std::size_t gap = 2; // between columns
 using row = std::array<std::string, column_count>;
 
 /// Our UUIDs start with the time, so they are shown by their random tag, which every command takes.
-/// Any other id is cut to `size` if it exceeds `room`.
-std::string short_id_of(std::string_view id, std::size_t size, std::size_t room) {
+/// A hash is always cut to `size`, and a user's own id only if it exceeds `room`.
+std::string short_id_of(const failed_task& task, std::size_t size, std::size_t room) {
+    const std::string_view id = task.id;
+    if (task.is_named_by_hash)
+        return task.id.substr(0, size);
     if (time_of_uuid_v7(id))
         return output_tag_of(id);
     while (shortened(id, size).size() < std::min(size, id.size()))
@@ -113,7 +116,7 @@ bool render_table(const std::deque<failed_task>& tasks, std::size_t width_max, c
         width_max == 0 ? std::string::npos
                        : std::max(width_max / 4, width_max - std::min(others, width_max));
     for (const failed_task& each : tasks) {
-        const std::string id = short_id_of(each.id, id_size, id_room);
+        const std::string id = short_id_of(each, id_size, id_room);
         widths[0] =
             std::max(widths[0], id.size() - (id.ends_with(cut_mark) ? cut_mark.size() - 1 : 0));
     }
@@ -145,7 +148,7 @@ bool render_table(const std::deque<failed_task>& tasks, std::size_t width_max, c
     };
     return write(headings) && std::all_of(tasks.begin(), tasks.end(), [&](const failed_task& each) {
                row cells = cells_of(each);
-               cells[0] = short_id_of(each.id, id_size, id_room);
+               cells[0] = short_id_of(each, id_size, id_room);
                return write(std::move(cells));
            });
 }

@@ -70,6 +70,9 @@ TEST_SUITE("failed task") {
     TEST_CASE("a task without an id is named by its body") {
         const failed_task task = describe(delivered_with({}, false, "abc"));
         CHECK(task.id == "ba7816bf8f01cfea414140de5dae2223b00361a396177a9cb410ff61f20015ad");
+        CHECK(task.is_named_by_hash);
+        CHECK_FALSE(
+            describe(delivered_with({.message_id = task.id}, false, "abc")).is_named_by_hash);
         CHECK(task.error.empty());
         CHECK(task.failed_at_s == 0);
     }

@@ -54,6 +54,11 @@ TEST_SUITE("failed listing") {
         CHECK(table_of({{.id = long_id, .error = error}}).find(long_id) != std::string::npos);
     }
 
+    TEST_CASE("the hash of a task without an id is short, even if it fits") {
+        const failed_task task{.id = std::string(64, 'f'), .is_named_by_hash = true};
+        CHECK(table_of({task}).find("\nffffffff  -") != std::string::npos);
+    }
+
     TEST_CASE("a terminal's width cuts lines, but no character") {
         const std::deque<failed_task> tasks{{.id = "a", .error = "\xc3\xa4\xc3\xb6\xc3\xbc"}};
         CHECK(table_of(tasks, 36).ends_with("  \xc3\xa4\xc3\xb6\n"));
