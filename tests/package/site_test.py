@@ -103,6 +103,9 @@ class Site(unittest.TestCase):
 
         self.assertEqual([name for name in sorted(names) if not is_documented(*name)], [])
 
+    def test_a_base_class_has_its_access(self):
+        self.assertIn(" : public std::system_error;", self.pages[self.site / "api/taskwire-error.html"].source)
+
     def test_the_search_finds_api_names_and_words_of_the_manual(self):
         pages = self.index["docnames"]
         self.assertIn("api/taskwire-publisher", [pages[page] for page, _ in self.index["alltitles"]["publish_again"]])

@@ -22,6 +22,11 @@ These names are in the namespace `taskwire`. Start with [`client`](taskwire-clie
 [`loop_client`](taskwire-loop_client.md) for your own event loop. The AMQP methods are in
 [`spec`](taskwire-spec.md). [The library's manual](../lib/README.md) explains how to use them.
 """
+SPEC_INTRODUCTION = """
+Each struct is a method of AMQP 0-9-1, with the fields of its specification. The manual explains those for
+[declaring queues](../lib/README.md#declaring-queues), [publishing](../lib/README.md#outcomes) and
+[message properties](../lib/docs/messages.md#properties).
+"""
 
 
 def plain(element: Element | None) -> str:
@@ -200,11 +205,14 @@ class Reference:
         inner = [each for each in self.public if full_name(each).rpartition("::")[0] == name]
         text = "# API reference\n" if name == "taskwire" else f"# `{short_name(compound)}`\n"
         if compound.get("kind") != "namespace":
-            bases = [self.code(base) for base in compound.findall("basecompoundref") if "detail::" not in plain(base)]
+            bases = [f"{base.get('prot')} {self.code(base)}" for base in compound.findall("basecompoundref")
+                     if "detail::" not in plain(base)]
             header = attribute(compound, "location", "file")
             text += raw(entry("declaration", f"#include &lt;{header}&gt;\n\n{self.template_head(compound)}"
                               f"{compound.get('kind')} {html.escape(name)}{' : ' if bases else ''}{', '.join(bases)};"))
         text += INTRODUCTION if name == "taskwire" else raw(self.description(compound))
+        if name.split("::")[:2] == ["taskwire", "spec"]:
+            text += SPEC_INTRODUCTION
         namespaces = [each for each in inner if each.get("kind") == "namespace"]
         text += self.summary("Namespaces", namespaces)
         text += self.summary("Classes", [each for each in inner if each not in namespaces and not is_inline(each)])
