@@ -46,7 +46,10 @@ void prepend(std::vector<client_event::recovered::failure>& report,
 void client_core::restore_topology() {
     consumers_without_queue_.clear();
     const auto version = server_version(session_->server_properties());
-    topology_.set_exchange_guards(version >= std::array{4U, 3U, 0U});
+    // RabbitMQ 4.2 needs guards too. It accepts a bind that coincides with the deletion of its
+    // source, but never routes by that binding. A guard takes that risk for the real bindings.
+    // Source: RabbitMQ 4.2.5, rabbit_db_binding.erl, create_in_khepri/2.
+    topology_.set_exchange_guards(version >= std::array{4U, 2U, 0U});
     if (replay_.only_refused)
         topology_.begin_retry(replay_.is_last);
     else
