@@ -57,7 +57,9 @@ TEST_CASE("settling the delivery of another client is an error, but settling a s
     broker.drop_connections();
 
     const blocking::client other{broker.options()};
+    // Two calls, so that the number of errors shows which delivery was reported.
     client.ack(received.front());
+    client.nack(received.front(), true);
     client.ack(testing::make_delivery("c"));
     client.ack(other.request(spec::basic::get{"jobs"}).message);
     client.close();
