@@ -17,13 +17,13 @@ void line_merger::feed(const source_ptr& from, std::string_view bytes) {
 
 /// All lines that are complete; of a line that is not, what is too long to be held.
 void line_merger::pass_on(const source_ptr& from, std::string_view bytes) {
-    const std::size_t last_newline = bytes.rfind('\n');
-    const bool is_complete = last_newline != std::string_view::npos;
+    // find() uses memchr, whereas rfind() would compare each byte of a long line in turn.
+    const bool is_complete = bytes.find('\n') != std::string_view::npos;
     if (!is_complete && long_ != from && from->held_.size() + bytes.size() <= held_max) {
         from->held_ += bytes;
         return;
     }
-    const std::string_view passed = is_complete ? bytes.substr(0, last_newline + 1) : bytes;
+    const std::string_view passed = is_complete ? bytes.substr(0, bytes.rfind('\n') + 1) : bytes;
     std::string_view rest = passed;
     if (!from->held_.empty()) {
         const std::string_view line_end =
