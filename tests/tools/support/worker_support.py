@@ -126,10 +126,13 @@ class ProcessCase(unittest.TestCase):
     def hear(self, process, what):
         """Reads the worker's messages up to the one with `what`, and returns that."""
         said = []
-        for line in process.stderr:
-            said.append(line.decode())
-            if what in said[-1]:
-                return said[-1]
+        try:
+            for line in process.stderr:
+                said.append(line.decode())
+                if what in said[-1]:
+                    return said[-1]
+        except AssertionError as timeout:  # from lose_patience
+            raise AssertionError(f"timed out waiting for '{what}' after:\n{''.join(said)}") from timeout
         raise AssertionError(f"'{what}' is not in:\n{''.join(said)}")
 
     def finish(self, process, expect):
