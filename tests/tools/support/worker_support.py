@@ -84,6 +84,11 @@ class Gate:
         os.close(self._release)
 
 
+def version_of(connection):
+    version = connection._impl.server_properties["version"]  # pika has no public name
+    return tuple(int(each) for each in version.split(".")[:2])
+
+
 def lose_patience(_number, _frame):
     raise AssertionError("in vain waited for a word")
 
@@ -150,8 +155,7 @@ class WorkerCase(ProcessCase):
         super().setUp()
         self.connection = pika.BlockingConnection(pika.URLParameters(self.broker))
         self.channel = self.connection.channel()
-        version = self.connection._impl.server_properties["version"]  # pika has no public name
-        self.version = tuple(int(each) for each in version.split(".")[:2])
+        self.version = version_of(self.connection)
         self.queue = "work-" + uuid.uuid4().hex[:12]
         self.failed = self.queue + ".failed"
         self.addCleanup(self.drop_queues)

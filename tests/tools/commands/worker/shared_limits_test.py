@@ -12,6 +12,7 @@ import time
 import worker_support
 from admin_support import AdminCase
 from method_proxy import MethodProxy
+from renumbering_proxy import with_all_channels_counted
 from run_ledger import RunLedger
 from scripted_broker import START_OK
 from worker_support import until
@@ -189,7 +190,7 @@ class SharedLimits(AdminCase):
 
     def test_too_few_channels_end_the_worker(self):
         self.tasks(1)
-        url = self.add_user('<<"max-channels">> => 2', ".*")
+        url = with_all_channels_counted(self, self.add_user('<<"max-channels">> => 2', ".*"))
         _, err = self.work("--shared-jobs", "1", "--shared-rate", "5/s", self.queue, "true", url=url, expect=78)
         self.assertIn("no more than 2 channels", err)
         self.assertEqual(self.count(), 1)

@@ -15,6 +15,7 @@ import uuid
 import pika
 
 import worker_support
+from renumbering_proxy import with_all_channels_counted
 from worker_support import Gate, ProcessCase, WorkerCase, until
 
 # What a worker with two --jobs needs at most, as tools/docs/reference.md says. The queues are those of a
@@ -56,9 +57,12 @@ class Limits(ProcessCase):
         subprocess.run([BROKER_SH, "ctl", FOLDER, "eval", SETUP % cls.name], check=True,
                        stdout=subprocess.DEVNULL, timeout=300)
 
+    def setUp(self):
+        super().setUp()
+        self.host = with_all_channels_counted(self, self.broker).partition("@")[2]
+
     def url_of(self, user="", vhost=""):
-        host = worker_support.URL.partition("@")[2]
-        return f"amqp://{self.name}{user}:pw@{host}{self.name}{vhost}"
+        return f"amqp://{self.name}{user}:pw@{self.host}{self.name}{vhost}"
 
     def produce(self, *arguments, vhost="", expect=0):
         done = subprocess.run([worker_support.PRODUCER, "--url", self.url_of(vhost=vhost), "--create",
