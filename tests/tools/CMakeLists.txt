@@ -113,6 +113,8 @@ add_suite(queues/management/http_client extra OWN_BROKER CERTIFICATES
 add_suite(queues/management/queue_listing extra BROKER)
 add_suite(queues/stats/roll_call_on_lost_node extra ${slow_outages})
 
+add_suite(support/renumbering_proxy default BROKER)
+
 # The two classes of this file need different builds.
 set(hostile ${python} ${here}/queues/broker/hostile_servers_test.py ${producer} ${worker})
 taskwire_add_test(tools.broker-hostile_servers extra COMMAND ${hostile} Hostile

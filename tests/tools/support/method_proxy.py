@@ -3,27 +3,22 @@ import contextlib
 import socket
 import struct
 import threading
-import urllib.parse
 
+from frame_proxy import FrameProxy, frames_of
 from scripted_broker import ACK, CHANNEL_CLOSE, CHANNEL_CLOSE_OK, CHANNEL_OPEN, CONSUME, method
 
 
-class MethodProxy:
+class MethodProxy(FrameProxy):
     def __init__(self, url):
-        broker = urllib.parse.urlsplit(url)
-        self.broker = (broker.hostname, broker.port)
-        self.listener = socket.create_server(("127.0.0.1", 0))
-        self.url = url.replace(f":{broker.port}", f":{self.listener.getsockname()[1]}")
         self.fault = None
         self.refuses = lambda method_id, frame: False  # if true, the proxy drops the connection
         self.was_hit = threading.Event()
         self.has_timed_out = threading.Event()  # the client has given up on a request that hangs
-        self.connections = set()
         self.channels = set()
         self.consumers = []  # (client socket, broker socket, channel, basic.consume frame)
         self.request_count = 0
         self.refusals = []  # the texts of the broker's channel errors, which it also logs
-        threading.Thread(target=self.accept, daemon=True).start()
+        super().__init__(url)
 
     def disturb(self, method_id, name, hangs):
         """Affects the requests with this `method_id` whose arguments contain `name`."""
@@ -43,22 +38,8 @@ class MethodProxy:
                 broker.sendall(refused_ack(channel))
         return broken
 
-    def accept(self):
-        with contextlib.suppress(OSError):
-            while True:
-                client = self.listener.accept()[0]
-                self.connections.add(client)
-                threading.Thread(target=self.serve, args=(client,), daemon=True).start()
-
     def serve(self, client):
-        with contextlib.suppress(OSError), client, socket.create_connection(self.broker) as broker:
-            for each in (client, broker):
-                each.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-            broker.sendall(client.recv(8, socket.MSG_WAITALL))
-            threading.Thread(target=self.pass_answers, args=(broker, client), daemon=True).start()
-            self.pass_requests(client, broker)
-            broker.shutdown(socket.SHUT_RDWR)
-        self.connections.remove(client)
+        super().serve(client)
         self.channels -= {each for each in list(self.channels) if each[0] is client}
 
     def pass_requests(self, client, broker):
@@ -85,25 +66,11 @@ class MethodProxy:
             broker.sendall(frame)
 
     def pass_answers(self, broker, client):
-        with contextlib.suppress(OSError):
-            for _, method_id, frame in frames_of(broker):
-                if method_id == CHANNEL_CLOSE:
-                    self.refusals.append(frame[14:14 + frame[13]].decode(errors="replace"))
-                client.sendall(frame)
-            client.shutdown(socket.SHUT_RDWR)
-
-    def stop(self):
-        self.listener.close()
+        for _, method_id, frame in frames_of(broker):
+            if method_id == CHANNEL_CLOSE:
+                self.refusals.append(frame[14:14 + frame[13]].decode(errors="replace"))
+            client.sendall(frame)
 
 
 def refused_ack(channel):
     return method(channel, ACK, struct.pack(">QB", 1 << 40, 0))  # the broker refuses this tag
-
-
-def frames_of(peer):
-    """Yields the channel, the method id (or None), and the bytes of each frame."""
-    with contextlib.suppress(OSError), peer.makefile("rb") as source:
-        while len(head := source.read(7)) == 7:
-            kind, channel, size = struct.unpack(">BHI", head)
-            rest = source.read(size + 1)
-            yield channel, struct.unpack(">HH", rest[:4]) if kind == 1 else None, head + rest

@@ -3,13 +3,11 @@
 RabbitMQ 3.10 tracks a channel by its connection and number, and forgets it only after sending close-ok. If the client
 reuses the number in between, the new channel never counts towards max-channels. 3.13 and later track it by its process.
 """
-import contextlib
-import socket
 import struct
 
 import pika
 
-from method_proxy import MethodProxy, frames_of
+from frame_proxy import FrameProxy, frames_of
 from scripted_broker import CHANNEL_OPEN
 from worker_support import version_of
 
@@ -24,7 +22,7 @@ def with_all_channels_counted(test, url):
     return proxy.url
 
 
-class RenumberingProxy(MethodProxy):
+class RenumberingProxy(FrameProxy):
     """Gives each channel a number that the broker has not yet seen on its connection."""
 
     def __init__(self, url):
@@ -44,10 +42,8 @@ class RenumberingProxy(MethodProxy):
             broker.sendall(with_channel(frame, broker_numbers[channel]))
 
     def pass_answers(self, broker, client):
-        with contextlib.suppress(OSError):
-            for channel, _, frame in frames_of(broker):
-                client.sendall(with_channel(frame, self.client_numbers[client][channel]))
-            client.shutdown(socket.SHUT_RDWR)
+        for channel, _, frame in frames_of(broker):
+            client.sendall(with_channel(frame, self.client_numbers[client][channel]))
 
 
 def with_channel(frame, channel):
