@@ -22,9 +22,10 @@ class FrameProxy(abc.ABC):
     def pass_requests(self, client, broker):
         """Forwards the client's frames. The connection closes when this returns."""
 
-    @abc.abstractmethod
     def pass_answers(self, broker, client):
         """Forwards the broker's frames. The connection closes when this returns."""
+        for _, _, frame in frames_of(broker):
+            client.sendall(frame)
 
     def accept(self):
         with contextlib.suppress(OSError):

@@ -3,21 +3,40 @@
 
 Usage: shared_limits_test.py PRODUCER WORKER BROKER_SH BROKER_DIR
 """
+import json
 import os
 import shlex
 import signal
 import socket
 import time
 
+import pika
+
 import worker_support
 from admin_support import AdminCase
+from frame_proxy import FrameProxy, frames_of
 from method_proxy import MethodProxy
 from renumbering_proxy import with_all_channels_counted
 from run_ledger import RunLedger
-from scripted_broker import START_OK
+from scripted_broker import CHANNEL_OPEN, START_OK
 from worker_support import until
 
 SUFFIXES = (".shared-jobs", ".shared-jobs.waiting", ".shared-rate", ".shared-rate.waiting", ".shared-rate.starts")
+
+
+class StallingProxy(FrameProxy):
+    """Withholds the first channel.open that a worker sends on a control connection."""
+    has_stalled = False
+
+    def pass_requests(self, client, broker):
+        is_control = False
+        for _, method_id, frame in frames_of(client):
+            if method_id == START_OK:
+                is_control = b"(copies)" in frame
+            if method_id == CHANNEL_OPEN and is_control and not self.has_stalled:
+                self.has_stalled = True
+            else:
+                broker.sendall(frame)
 
 
 class SharedLimits(AdminCase):
@@ -43,8 +62,8 @@ class SharedLimits(AdminCase):
     def limit_queues(self):
         return [each for each in SUFFIXES if self.exists(self.queue + each)]
 
-    def use_proxy(self):
-        proxy = MethodProxy(self.broker)
+    def use_proxy(self, proxy_class=MethodProxy):
+        proxy = proxy_class(self.broker)
         self.addCleanup(proxy.stop)
         self.broker = proxy.url
         return proxy
@@ -278,6 +297,20 @@ class SharedLimits(AdminCase):
         listed = self.taskwire("topology", *limits)[0]
         for each in SUFFIXES:
             self.assertRegex(listed, each + " +as planned")
+
+    def test_a_roll_call_is_answered_although_the_permission_check_closes_the_connection(self):
+        answers, roll_call, reply_to = [], self.queue + ".roll-call", "amq.rabbitmq.reply-to"
+        self.tasks(1)
+        self.channel.queue_declare(roll_call, durable=True, auto_delete=True,
+                                   arguments={"x-queue-type": "classic", "x-expires": 60_000})
+        self.channel.basic_consume(reply_to, lambda *delivery: answers.append(delivery[3]), auto_ack=True)
+        self.channel.basic_publish("", roll_call, "{}", pika.BasicProperties(reply_to=reply_to))
+        self.until_count(1, roll_call)
+        proxy = self.use_proxy(StallingProxy)
+        worker = self.start("--shared-rate", "1/h", self.queue, "true")
+        until(lambda: self.connection.process_data_events() or answers, "the answer")
+        self.assertEqual([json.loads(each)["pid"] for each in answers], [worker.pid])
+        self.assertTrue(proxy.has_stalled)
 
     def test_delete_removes_the_limits_that_nobody_uses(self):
         self.tasks(1)

@@ -194,30 +194,42 @@ asio::awaitable<void> roll_call_responder::answer(delivery question) {
         asio::co_spawn(context_.executor, send_answers(), escalate);
 }
 
+/// Tries a second time if the worker itself has closed the control connection meanwhile, as
+/// shared_limit::check_permission() does.
 asio::awaitable<void> roll_call_responder::send_answers() {
-    try {
-        const side_channel channel = co_await context_.pool.open_side_channel(request_risk::alarm);
-        const broker_version version = co_await context_.counter.version();
-        table headers;
-        if (version >= broker_version{3, 0, 0} && version < routes_direct_replies)
-            headers.append("BCC", array().append(address_));
-        for (; !unanswered_.empty(); unanswered_.pop_front()) {
-            worker_report report = reports_.report_on(queue_.number);
-            report.id = id_;
-            report.cancel = unanswered_.front().cancel;
-            std::string body;
-            append_json(body, to_json(report));
-            const spec::basic::properties request = unanswered_.front().message.properties();
-            const spec::basic::properties properties{.content_type = "application/json",
-                                                     .headers = headers.view(),
-                                                     .correlation_id = request.correlation_id};
-            co_await channel.publish(request.reply_to.value_or(""), properties, body);
+    for (bool is_first_try = true; !unanswered_.empty(); is_first_try = false) {
+        try {
+            co_await publish_answers();
+        } catch (const error& fault) {
+            const bool is_closed_locally =
+                fault.code() == errc::connection_closed || fault.code() == errc::channel_closed;
+            if (is_first_try && is_closed_locally && may_listen())
+                continue;
+            unanswered_.clear();
+            if (!is_stopped())
+                context_.log.detail("cannot answer taskwire status: " +
+                                    advise(fault, queue_.context).problem);
         }
-    } catch (const error& fault) {
-        unanswered_.clear();
-        if (!is_stopped())
-            context_.log.detail("cannot answer taskwire status: " +
-                                advise(fault, queue_.context).problem);
+    }
+}
+
+asio::awaitable<void> roll_call_responder::publish_answers() {
+    const side_channel channel = co_await context_.pool.open_side_channel(request_risk::alarm);
+    const broker_version version = co_await context_.counter.version();
+    table headers;
+    if (version >= broker_version{3, 0, 0} && version < routes_direct_replies)
+        headers.append("BCC", array().append(address_));
+    for (; !unanswered_.empty(); unanswered_.pop_front()) {
+        worker_report report = reports_.report_on(queue_.number);
+        report.id = id_;
+        report.cancel = unanswered_.front().cancel;
+        std::string body;
+        append_json(body, to_json(report));
+        const spec::basic::properties request = unanswered_.front().message.properties();
+        const spec::basic::properties properties{.content_type = "application/json",
+                                                 .headers = headers.view(),
+                                                 .correlation_id = request.correlation_id};
+        co_await channel.publish(request.reply_to.value_or(""), properties, body);
     }
 }
 

@@ -50,6 +50,7 @@ class roll_call_responder : public service {
     void leave_standby_queue();
     asio::awaitable<void> answer(delivery question);
     asio::awaitable<void> send_answers();
+    asio::awaitable<void> publish_answers();
     asio::awaitable<void> delete_if_unused();
     bool may_listen() const { return !is_stopped() && !has_given_up_ && is_channel_allowed_; }
     bool is_on_standby() const { return address_ != roll_call_queue_of(queue_.name); }
