@@ -4,7 +4,8 @@ set -euo pipefail
 cd "$(dirname "$0")/.."
 . tests/support/steps.sh
 
-earlier_releases=(0.2.1:96ad1a8 0.3.0:53e62da 0.4.0:eb07a5e) # VERSION:COMMIT, the oldest first
+# VERSION:COMMIT, the oldest first.
+earlier_releases=(0.2.1:96ad1a8 0.3.0:53e62da 0.4.0:eb07a5e 0.5.0:5bfd1a2d)
 
 usage() {
     cat <<'END'
