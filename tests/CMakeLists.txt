@@ -16,12 +16,13 @@ add_compile_options($<$<COMPILE_LANG_AND_ID:CXX,GNU>:-Wno-mismatched-new-delete>
 set(optimised_folders support simulation bench chaos)
 
 if(TASKWIRE_LIBRARY_TESTS_ONLY)
-    set(folders support proto lib blocking testing loop)
+    set(folders support proto lib lib/blocking lib/testing lib/loop)
 else()
-    set(folders support proto simulation captures codegen lib tools broker interop blocking testing
-        loop released manual tutorials)
+    set(folders support codegen proto proto/captures simulation lib lib/broker lib/blocking
+        lib/testing lib/loop lib/tutorials tools tools/interop tools/manual released)
     if(TASKWIRE_EXTRA_TESTS)
-        list(APPEND folders oracles bench chaos everyday package platforms tidy mutations)
+        list(APPEND folders proto/oracles bench chaos everyday package package/platforms
+            checks/tidy checks/mutations)
     endif()
 endif()
 function(add_test_folder folder)

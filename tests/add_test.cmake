@@ -1,7 +1,7 @@
 # How a test is registered. README.md describes the tiers and groups.
 include(${CMAKE_CURRENT_LIST_DIR}/schedule.cmake)
 
-# Debian 12's own RabbitMQ, and the versions that broker/CMakeLists.txt installs.
+# Debian 12's own RabbitMQ, and the versions that support/versions.cmake installs.
 set(system_version 3.10)
 set(intermediate_versions 3.13 4.0 4.2)
 set(newest_version 4.3)
@@ -22,7 +22,7 @@ foreach(subcommand IN ITEMS producer worker bench)
 endforeach()
 set(broker_sh ${CMAKE_CURRENT_LIST_DIR}/support/broker.sh)
 set(on_broker_sh ${CMAKE_CURRENT_LIST_DIR}/support/on_broker.sh)
-set(on_version_sh ${CMAKE_CURRENT_LIST_DIR}/broker/on_version.sh)
+set(on_version_sh ${CMAKE_CURRENT_LIST_DIR}/support/on_version.sh)
 set(with_url ${on_broker_sh} url)
 set(broker_dir ${CMAKE_BINARY_DIR}/broker)
 set(rabbitmq_roots ${CMAKE_BINARY_DIR}/rabbitmq)

@@ -15,7 +15,7 @@ usage: packages.sh SET...
   packaging what cpack needs for Debian packages
   recipes  Go, PostgreSQL and npm, for the programs in the manual
   arm64    the cross compiler
-  matrix   what the rows of tests/platforms/matrix.py share
+  matrix   what the rows of tests/package/platforms/matrix.py share
   fuzz     clang 19 with libFuzzer, and what reads its coverage
   peers    the clients and tools that tests/bench/peers.py and handlers.py compare with
   captures what recording tests/data/captures anew needs besides

@@ -125,7 +125,7 @@ if(NOT TASKWIRE_SANITIZE AND CMAKE_BUILD_TYPE MATCHES "^Rel")
 endif()
 
 taskwire_add_test(oracles-croniter extra
-    COMMAND ${python} ${PROJECT_SOURCE_DIR}/tests/oracles/croniter_test.py ${taskwire})
+    COMMAND ${python} ${PROJECT_SOURCE_DIR}/tests/tools/commands/schedule/croniter_test.py ${taskwire})
 
 # The README's demo, on the program that it builds.
 taskwire_add_test(tools.quickstart extra

@@ -1,0 +1,122 @@
+#!/usr/bin/python3
+"""The loop examples on a broker of their own, with pika at the other end.
+
+Usage: examples_test.py PROGRAM_FOLDER BROKER_SH
+"""
+import concurrent.futures
+import contextlib
+import os
+import pathlib
+import select
+import subprocess
+import sys
+import tempfile
+import textwrap
+import time
+import unittest
+
+import pika
+
+PROGRAMS, BROKER_SH = pathlib.Path(sys.argv[1]), sys.argv[2]
+LIB = pathlib.Path(__file__).resolve().parents[3] / "lib"
+PATIENCE_S = 180
+HEARTBEAT_S = 3
+# Far more than a pipe holds, so a relay's loop stalls whenever the test stops reading.
+BODIES = [f"{number:04}".ljust(1000, "x") for number in range(1000)]
+
+
+@contextlib.contextmanager
+def channel_at(url):
+    with pika.BlockingConnection(pika.URLParameters(url)) as connection:
+        channel = connection.channel()
+        channel.confirm_delivery()
+        yield channel
+
+
+class Relay:
+    """A running example with a full inbox, in a virtual host of its own."""
+
+    def __init__(self, test, name):
+        test.broker("ctl", "add_vhost", name)
+        test.broker("ctl", "set_permissions", "-p", name, "guest", ".*", ".*", ".*")
+        self.name, self.url = name, test.broker("url") + name
+        self.send(BODIES)
+        self.process = test.enterContext(subprocess.Popen(
+            [PROGRAMS / name], env={**os.environ, "AMQP_URL": f"{self.url}?heartbeat={HEARTBEAT_S}"},
+            stdout=subprocess.PIPE, stderr=subprocess.PIPE, bufsize=0))
+        test.addCleanup(self.process.kill)
+
+    def send(self, bodies):
+        with channel_at(self.url) as channel:
+            channel.queue_declare("inbox", durable=True)
+            for body in bodies:
+                channel.basic_publish("", "inbox", body, pika.BasicProperties(delivery_mode=2))
+
+    def read(self, size):
+        while size > 0:
+            assert select.select([self.process.stdout], [], [], PATIENCE_S)[0], self.name
+            output = self.process.stdout.read(size)
+            assert output, self.process.stderr.read()
+            size -= len(output)
+
+    def has_logged(self):
+        return bool(select.select([self.process.stderr], [], [], 0)[0])
+
+    def missing_bodies(self):
+        missing = set(BODIES)
+        with channel_at(self.url) as channel:
+            for _, _, body in channel.consume("outbox", auto_ack=True, inactivity_timeout=PATIENCE_S):
+                missing.discard(body and body.decode())
+                if body is None or not missing:
+                    return missing
+
+
+class Examples(unittest.TestCase):
+    @classmethod
+    def broker(cls, command, *words):
+        return subprocess.check_output([BROKER_SH, command, cls.folder, *words], text=True).strip()
+
+    @classmethod
+    def setUpClass(cls):
+        cls.folder = cls.enterClassContext(tempfile.TemporaryDirectory())
+        cls.addClassCleanup(cls.broker, "stop")
+        cls.broker("start")
+
+    def test_the_page_shows_the_examples_as_they_are(self):
+        sources = [path.read_text() for path in (LIB / "examples").glob("loop_*")]
+        blocks = (LIB / "docs" / "event-loops.md").read_text().split("```cpp\n")[1:]
+        self.assertGreaterEqual(len(blocks), 3)
+        for block in (text.split("```")[0] for text in blocks):
+            forms = (block, textwrap.indent(block, "    "))
+            self.assertTrue(any(form in source for form in forms for source in sources), block)
+
+    def test_the_first_example_gets_its_own_message(self):
+        output = subprocess.check_output([PROGRAMS / "loop_hello"], text=True, timeout=PATIENCE_S,
+                                         env={**os.environ, "AMQP_URL": self.broker("url")})
+        self.assertCountEqual(output.split(), ["confirmed", "hello"])
+
+    def test_a_stalled_loop_and_a_restart_lose_nothing(self):
+        relays = [Relay(self, f"loop_{name}") for name in ("poll", "libuv", "qt")]
+        for relay in relays:
+            relay.read(1)
+        time.sleep(3 * HEARTBEAT_S + 2)  # the stall
+        for relay in relays:
+            relay.read(300_000)
+            self.assertFalse(relay.has_logged(), f"{relay.name} has lost its connection")
+
+        self.broker("restart")
+        readers = self.enterContext(concurrent.futures.ThreadPoolExecutor())
+        endings = [readers.submit(relay.process.communicate, timeout=PATIENCE_S) for relay in relays]
+        for relay, ending in zip(relays, endings):
+            with self.subTest(relay.name):
+                self.assertEqual(len(relay.missing_bodies()), 0)
+                relay.send(["quit"])
+                log = ending.result()[1].decode()
+                self.assertEqual(relay.process.returncode, 0, log)
+                self.assertIn("CONNECTION_FORCED", log)
+                with channel_at(relay.url) as channel:
+                    self.assertEqual(channel.basic_get("inbox"), (None, None, None))
+
+
+if __name__ == "__main__":
+    unittest.main(argv=sys.argv[:1])

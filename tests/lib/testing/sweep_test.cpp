@@ -1,0 +1,142 @@
+// The sweep must tell consumers that lose work from correct ones.
+#include <set>
+#include <sstream>
+
+#include <lib/testing/site.hpp>
+
+namespace taskwire::test {
+namespace {
+
+TEST_SUITE_BEGIN("sweep");
+
+enum class ack_order { before_work, after_work };
+
+/// Consumes two orders. The work returns false if it has failed.
+void consume_orders(testing::broker& broker, ack_order order,
+                    const std::function<bool(const blocking::publisher&, std::string_view)>& work) {
+    broker.fill("orders", {"tea", "milk"});
+    broker.supervise([&] {
+        const blocking::client client{broker.options()};
+        const auto publisher = client.open_publisher();
+        const auto consumer = client.open_consumer("orders");
+        while (!broker.is_drained("orders")) {
+            const auto message = consumer.next_within(1ms);
+            if (!message)
+                continue;
+            if (order == ack_order::before_work) {
+                consumer.ack(*message);
+                work(publisher, message->body());
+            } else if (work(publisher, message->body())) {
+                consumer.ack(*message);
+            }
+        }
+    });
+}
+
+texts forward_orders(testing::broker& broker, ack_order order) {
+    broker.declare_queue("invoices");
+    consume_orders(broker, order, [](const blocking::publisher& publisher, std::string_view body) {
+        return publisher.publish({.routing_key = "invoices"}, {}, body).confirmed();
+    });
+    return broker.bodies("invoices");
+}
+
+testing::scenario forwards_all(ack_order order) {
+    return [order](testing::broker& broker) {
+        const auto invoices = forward_orders(broker, order);
+        return std::set(invoices.begin(), invoices.end()).size() == 2;
+    };
+}
+
+testing::scenario stores_all(ack_order order) {
+    return [order](testing::broker& broker) {
+        std::set<std::string> database;
+        consume_orders(broker, order, [&](const blocking::publisher&, std::string_view body) {
+            broker.crash_point("insert");
+            database.emplace(body);
+            return true;
+        });
+        return database.size() == 2;
+    };
+}
+
+bool has_failed_at(const testing::sweep_result& result, std::string_view point) {
+    return std::ranges::count(result.failures, point, &testing::sweep_result::failed_run::point) ==
+           1;
+}
+
+std::string report(const testing::sweep_result& result) {
+    return (std::ostringstream{} << result).str();
+}
+
+TEST_CASE("the sweep passes consumers that acknowledge after their work") {
+    for (const auto scenario : {forwards_all, stores_all}) {
+        const auto result = testing::sweep(scenario(ack_order::after_work));
+        CHECK(result);
+        CHECK(result.runs > 30);
+    }
+}
+
+TEST_CASE("the sweep finds an acknowledgement before a publish, and repeats that run") {
+    const auto scenario = forwards_all(ack_order::before_work);
+    const auto result = testing::sweep(scenario);
+    INFO(result);
+    CHECK(has_failed_at(result, "before receiving basic.publish #1"));
+    CHECK(has_failed_at(result, "before receiving basic.publish #2"));
+    CHECK(report(testing::sweep(scenario, "before receiving basic.publish #2")) ==
+          "1 of 1 runs failed\n  before receiving basic.publish #2: the scenario returned false");
+}
+
+TEST_CASE("the sweep finds an acknowledgement before local work") {
+    const auto result = testing::sweep(stores_all(ack_order::before_work));
+    INFO(result);
+    CHECK(result.failures.size() == 2);
+    CHECK(has_failed_at(result, "crash in insert #1"));
+}
+
+TEST_CASE("the sweep finds repeated work") {
+    const auto result = testing::sweep([](testing::broker& broker) {
+        INFO(broker.fault_point());
+        return forward_orders(broker, ack_order::after_work).size() == 2;
+    });
+    CHECK(has_failed_at(result, "before receiving basic.ack #1"));
+}
+
+TEST_CASE("a work queue keeps a submitted task at every point") {
+    CHECK(testing::sweep([](testing::broker& broker) {
+        broker.supervise([&] {
+            const blocking::client client{broker.options()};
+            blocking::work_queue::open(client, "jobs", {.create = true}).submit("task");
+        });
+        return !broker.is_drained("jobs");
+    }));
+}
+
+TEST_CASE("a run that would never end fails") {
+    const testing::scenario never_acknowledges = [](testing::broker& broker) {
+        consume_orders(broker, ack_order::after_work, [](const auto&...) { return false; });
+        return true;
+    };
+    const testing::scenario waits_forever = [](testing::broker& broker) {
+        broker.declare_queue("empty");
+        return blocking::client{broker.options()}.open_consumer("empty").next().has_value();
+    };
+    for (const auto& scenario : {never_acknowledges, waits_forever})
+        CHECK(report(testing::sweep(scenario, 50ms)).ends_with("did not end within 50 ms"));
+}
+
+TEST_CASE("a sweep that proves nothing fails") {
+    const auto idle = [](const testing::broker&) { return true; };
+    CHECK_FALSE(testing::sweep(idle));
+    CHECK_FALSE(testing::sweep(idle, "a typo"));
+    const auto broken = testing::sweep([](testing::broker& broker) {
+        broker.supervise([] { throw std::runtime_error{"broken"}; });
+        return true;
+    });
+    CHECK(report(broken) == "1 of 1 runs failed\n  without a fault: broken");
+}
+
+TEST_SUITE_END();
+
+} // namespace
+} // namespace taskwire::test
