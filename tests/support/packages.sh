@@ -11,17 +11,24 @@ usage: packages.sh SET...
   broker   RabbitMQ, for a private node; its system service is not started
   fast-tests, default-tests, extra-tests
            what each tier of tests/run.sh needs besides; a tier includes those before it
+  test-libraries, other-brokers
+           the parts of extra-tests that CMake looks for, and that install newer RabbitMQ versions
   docs     Doxygen and Sphinx, for the CMake target `docs`
   packaging what cpack needs for Debian packages
   recipes  Go, PostgreSQL and npm, for the programs in the manual
   arm64    the cross compiler
-  matrix   what the rows of tests/package/platforms/matrix.py share
+  matrix   what the tests with other compilers share
   fuzz     clang 19 with libFuzzer, and what reads its coverage
   peers    the clients and tools that tests/bench/peers.py and handlers.py compare with
   captures what recording tests/data/captures anew needs besides
 
 Needs root or sudo only when something is missing. CI=true never asks for a password.
 END
+}
+
+# Other builds of Node.js include npm, and conflict with Debian's.
+node_packages() {
+    command -v npm >/dev/null || echo nodejs npm
 }
 
 packages_of() {
@@ -31,32 +38,35 @@ packages_of() {
             libhttp-parser-dev nlohmann-json3-dev
         ;;
     broker) echo rabbitmq-server ;;
-    fast-tests) echo doctest-dev libpugixml-dev amqp-specs openssl mold tzdata ;;
+    fast-tests) echo doctest-dev libpugixml-dev amqp-specs openssl mold tzdata python3 ;;
     default-tests)
         packages_of fast-tests
         echo amqp-tools python3-pika procps
         ;;
+    test-libraries) echo libbenchmark-dev librabbitmq-dev libuv1-dev qt6-base-dev pkg-config ;;
+    other-brokers) echo debootstrap ;;
     extra-tests)
         packages_of default-tests
+        packages_of test-libraries
+        packages_of other-brokers
         packages_of docs
-        echo libbenchmark-dev librabbitmq-dev pkg-config strace valgrind clang-format-19 \
-            clang-tidy-19 debootstrap faketime shellcheck flake8 mypy lowdown man-db zsh fish \
-            lintian busybox-static python3-kubernetes python3-yaml git iproute2 prometheus \
-            microsocks tinyproxy-bin socat nodejs php-cli ruby perl tmux python3-croniter \
-            libuv1-dev qt6-base-dev
+        echo strace valgrind clang-format-19 clang-tidy-19 faketime shellcheck flake8 mypy lowdown \
+            man-db zsh fish lintian busybox-static python3-kubernetes python3-yaml git iproute2 \
+            prometheus microsocks tinyproxy-bin socat nodejs php-cli ruby perl tmux python3-croniter
         ;;
     docs) echo doxygen python3-sphinx python3-myst-parser furo ;;
     packaging) echo dpkg-dev file ;;
     recipes)
         echo golang-go postgresql
-        command -v npm >/dev/null || echo npm # other builds of Node.js include it, and conflict
+        node_packages
         ;;
     arm64) echo g++-aarch64-linux-gnu ;;
-    matrix) echo doctest-dev openssl debootstrap python3-pika microsocks tinyproxy-bin socat ;;
+    matrix) echo g++-11 doctest-dev openssl debootstrap python3-pika microsocks tinyproxy-bin socat ;;
     fuzz) echo clang-19 libclang-rt-19-dev llvm-19 ;;
     peers)
-        echo librabbitmq-dev golang-go golang-github-rabbitmq-amqp091-go-dev python3-pika nodejs \
-            npm amqp-tools strace valgrind python3-celery parallel time
+        echo librabbitmq-dev golang-go golang-github-rabbitmq-amqp091-go-dev python3-pika \
+            amqp-tools strace valgrind python3-celery parallel time
+        node_packages
         ;;
     captures)
         echo g++ tshark python3-pika python3-amqp amqp-tools ruby-bunny librabbitmq-dev golang-go \
