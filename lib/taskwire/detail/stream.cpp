@@ -30,8 +30,9 @@ bool stream::lend() {
 
 std::size_t stream::read_lent(std::span<const asio::mutable_buffer> pieces,
                               std::error_code& fault) {
-    std::array<iovec, 64> parts;
-    const auto count = std::min(pieces.size(), parts.size());
+    constexpr std::size_t count_max = 64;
+    std::array<iovec, count_max> parts;
+    const auto count = std::min(pieces.size(), count_max);
     for (std::size_t i = 0; i < count; ++i)
         parts[i] = {pieces[i].data(), pieces[i].size()};
     const int native = plain().native_handle();
