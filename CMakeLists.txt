@@ -8,12 +8,21 @@ if(PROJECT_IS_TOP_LEVEL AND CMAKE_SYSTEM_NAME STREQUAL "Linux")
     set(top_level_on_linux ON)
 endif()
 
+# A project that includes taskwire rarely edits it, so large translation units suit it. But MinGW's
+# ar and ld take minutes for large objects.
+set(unity_by_default ON)
+if(PROJECT_IS_TOP_LEVEL OR MINGW)
+    set(unity_by_default OFF)
+endif()
+
 option(TASKWIRE_BUILD_CLIENT "Build taskwire::client (needs Asio and OpenSSL)" ON)
 option(TASKWIRE_BUILD_TOOLS "Build the command-line producer, worker and benchmark" ${top_level_on_linux})
 option(TASKWIRE_BUILD_EXAMPLES "Build the tutorial programs" ${PROJECT_IS_TOP_LEVEL})
 option(TASKWIRE_BUILD_TESTS "Build the tests" OFF)
 option(TASKWIRE_EXTRA_TESTS "Of the tests, also build the extra tier (see tests/README.md)" ON)
-option(TASKWIRE_PRECOMPILE "Precompile the headers that the tools and the tests share" OFF)
+option(TASKWIRE_UNITY_BUILD "Compile taskwire's sources in a few large units" ${unity_by_default})
+option(TASKWIRE_PROGRAM_ONLY "Of the library, compile only what the program taskwire uses" OFF)
+option(TASKWIRE_PRECOMPILE "Precompile the headers that the examples and the tests share" OFF)
 option(TASKWIRE_LIBRARY_TESTS_ONLY "Of the tests, build those that run on other platforms too" OFF)
 option(TASKWIRE_BUILD_CODEGEN "Build the code generator (developers only; needs pugixml)" OFF)
 option(TASKWIRE_BUILD_FUZZ "Build the libFuzzer targets (clang only)" OFF)
@@ -23,6 +32,15 @@ set(TASKWIRE_SANITIZE "" CACHE STRING "Sanitizers for everything built here, e.g
 
 if(PROJECT_IS_TOP_LEVEL AND NOT CMAKE_BUILD_TYPE AND NOT CMAKE_CONFIGURATION_TYPES)
     set(CMAKE_BUILD_TYPE Release CACHE STRING "Release, Debug, RelWithDebInfo, MinSizeRel" FORCE)
+endif()
+
+if(TASKWIRE_UNITY_BUILD) # these variables do not reach the targets of an enclosing project
+    set(CMAKE_UNITY_BUILD ON)
+    set(CMAKE_UNITY_BUILD_BATCH_SIZE 0)
+endif()
+if(TASKWIRE_PROGRAM_ONLY AND (TASKWIRE_INSTALL OR TASKWIRE_BUILD_EXAMPLES OR TASKWIRE_BUILD_TESTS))
+    message(FATAL_ERROR "TASKWIRE_PROGRAM_ONLY leaves the library incomplete. Turn off "
+        "TASKWIRE_INSTALL, TASKWIRE_BUILD_EXAMPLES and TASKWIRE_BUILD_TESTS.")
 endif()
 
 list(APPEND CMAKE_MODULE_PATH ${CMAKE_CURRENT_SOURCE_DIR}/lib/cmake)

@@ -4,9 +4,6 @@ find_package(OpenSSL 3 REQUIRED)
 
 set(client_sources
     taskwire/asio.cpp
-    taskwire/blocking.cpp
-    taskwire/blocking_client.cpp
-    taskwire/blocking_reply.cpp
     taskwire/channel.cpp
     taskwire/client.cpp
     taskwire/connect_options.cpp
@@ -20,8 +17,6 @@ set(client_sources
     taskwire/publisher.cpp
     taskwire/trace_context.cpp
     taskwire/uri.cpp
-    taskwire/detail/blocking_context.cpp
-    taskwire/detail/callback_thread.cpp
     taskwire/detail/channel_core.cpp
     taskwire/detail/client_core.cpp
     taskwire/detail/client_reporting.cpp
@@ -47,8 +42,6 @@ set(client_sources
     taskwire/detail/session_connecting.cpp
     taskwire/detail/session_credentials.cpp
     taskwire/detail/session_routing.cpp
-    taskwire/detail/shared_loop.cpp
-    taskwire/detail/signal_watch.cpp
     taskwire/detail/stream.cpp
     taskwire/detail/tls_context.cpp
     taskwire/detail/tls_failure.cpp
@@ -64,6 +57,15 @@ set(task_format_sources
     taskwire/detail/task_format/property_builder.cpp
     taskwire/detail/task_format/queue_plan.cpp
     taskwire/detail/task_format/reply.cpp
+)
+set(blocking_sources
+    taskwire/blocking.cpp
+    taskwire/blocking_client.cpp
+    taskwire/blocking_reply.cpp
+    taskwire/detail/blocking_context.cpp
+    taskwire/detail/callback_thread.cpp
+    taskwire/detail/shared_loop.cpp
+    taskwire/detail/signal_watch.cpp
 )
 set(loop_sources
     taskwire/loop_client.cpp
@@ -83,11 +85,13 @@ set(work_queue_sources
     taskwire/detail/work_queue_ending.cpp
     taskwire/detail/work_queue_topology.cpp
 )
-add_library(taskwire_client STATIC ${client_sources} ${task_format_sources} ${reply_sources}
-    ${work_queue_sources} ${loop_sources})
+add_library(taskwire_client STATIC ${client_sources} ${task_format_sources} ${reply_sources})
+if(NOT TASKWIRE_PROGRAM_ONLY)
+    target_sources(taskwire_client PRIVATE ${blocking_sources} ${work_queue_sources} ${loop_sources})
+endif()
 # A unity build keeps these parts in separate objects, so a program links only those that it uses.
 set_target_properties(taskwire_client PROPERTIES UNITY_BUILD_MODE GROUP)
-foreach(part IN ITEMS client task_format reply work_queue loop)
+foreach(part IN ITEMS client task_format reply blocking work_queue loop)
     set_source_files_properties(${${part}_sources} PROPERTIES UNITY_GROUP ${part})
 endforeach()
 if(WIN32)

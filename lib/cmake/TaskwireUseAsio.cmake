@@ -58,7 +58,8 @@ endif()
 target_compile_definitions(taskwire_client PUBLIC ${definitions})
 set(TASKWIRE_PUBLIC_DEFINITIONS ${definitions} PARENT_SCOPE)
 
-if(hide_asio)
+# Only an archive that other projects link needs a second, public copy of Asio.
+if(hide_asio AND (TASKWIRE_INSTALL OR NOT PROJECT_IS_TOP_LEVEL))
     add_library(taskwire_public_asio OBJECT taskwire/detail/public_asio.cpp)
     set_target_properties(taskwire_public_asio PROPERTIES POSITION_INDEPENDENT_CODE ON UNITY_BUILD OFF)
     target_compile_definitions(taskwire_public_asio PRIVATE ${definitions} ${own_definitions})

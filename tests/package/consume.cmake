@@ -23,8 +23,7 @@ else()
     run(${git} add .)
     run(${git} commit -q --no-gpg-sign -m library)
     list(APPEND options -D TASKWIRE_GIT_URL=file://${WORK}/origin
-        -D EXAMPLE=${WORK}/origin/lib/examples/submit_tasks.cpp
-        -D CMAKE_UNITY_BUILD=ON -D CMAKE_UNITY_BUILD_BATCH_SIZE=0) # less to compile
+        -D EXAMPLE=${WORK}/origin/lib/examples/submit_tasks.cpp)
 endif()
 run(${CMAKE_COMMAND} ${options})
 # One core: other tests run at the same time, and some depend on the clock.
