@@ -16,7 +16,7 @@ namespace {
 constexpr deliver bulk_delivery{"a", 1, false, "", "q"};
 constexpr std::size_t payload_max = 20'000;
 
-std::string pattern(std::size_t size) {
+std::string letters(std::size_t size) {
     std::string text(size, '\0');
     for (std::size_t i = 0; i < size; ++i)
         text[i] = static_cast<char>('a' + i % 23);
@@ -71,7 +71,7 @@ TEST_CASE("a large body is the same however it is cut, and has no more memory th
     for (const std::size_t cut : {1U, 7U, 1000U, 16'383U, 20'001U, 20'008U, 65'536U})
         open_channel(32'768)
             .client([cut](world& w) {
-                const auto text = pattern(3 * payload_max + 17'000);
+                const auto text = letters(3 * payload_max + 17'000);
                 arrived whole;
                 feed(w, in_frames(text) + in_frames(text), cut, whole);
                 CHECK(whole.count == 2);
@@ -85,7 +85,7 @@ TEST_CASE("a frame is received where it stays once enough of it has come") {
     open_channel(32'768)
         .client([](world& w) {
             const auto bytes = method(1, bulk_delivery) + header(1, std::size_t{100} << 20U) +
-                               body(1, pattern(payload_max));
+                               body(1, letters(payload_max));
             const auto end_of = [&](std::size_t payload) { return bytes.size() - 1 - payload; };
             arrived none;
             feed(w, std::string_view{bytes}.substr(0, end_of(19'900)), 1000, none);
@@ -101,7 +101,7 @@ TEST_CASE("a frame is received where it stays once enough of it has come") {
 TEST_CASE("a channel that we close in the middle of a large frame drops the frame") {
     open_channel(32'768)
         .client([](world& w) {
-            const auto bytes = in_frames(pattern(2 * payload_max));
+            const auto bytes = in_frames(letters(2 * payload_max));
             arrived none;
             feed(w, std::string_view{bytes}.substr(0, 10'000), 1000, none);
             const auto room = w.machine.inputs().front(); // a read into it is in progress
@@ -119,7 +119,7 @@ TEST_CASE("a channel that we close in the middle of a large frame drops the fram
 TEST_CASE("the memory of a large frame outlives the connection's end") {
     open_channel(32'768)
         .client([](world& w) {
-            const auto bytes = in_frames(pattern(payload_max));
+            const auto bytes = in_frames(letters(payload_max));
             arrived none;
             feed(w, std::string_view{bytes}.substr(0, 10'000), 1000, none);
             const auto room = w.machine.inputs().front();
@@ -136,7 +136,7 @@ TEST_CASE("what is left of a large frame passes through when the connection ends
     open_channel(32'768)
         .client([](world& w) {
             // For a body whose memory doubles at one mebibyte, in the frame that waits for it.
-            const auto bytes = in_frames(pattern(std::size_t{3} << 20U));
+            const auto bytes = in_frames(letters(std::size_t{3} << 20U));
             const auto at = method(1, bulk_delivery).size() + header(1, 0).size() +
                             (std::size_t{1} << 20U) / payload_max * (payload_max + frame_overhead);
             arrived none;
@@ -155,7 +155,7 @@ TEST_CASE("what is left of a large frame passes through when the connection ends
 TEST_CASE("a body that comes whole after an empty frame has no memory of its own") {
     open_channel(32'768)
         .client([](world& w) {
-            const auto text = pattern(payload_max);
+            const auto text = letters(payload_max);
             arrived whole;
             feed(w, method(1, bulk_delivery) + header(1, text.size()) + body(1, "") + body(1, text),
                  65'536, whole);
@@ -168,7 +168,7 @@ TEST_CASE("a body that comes whole after an empty frame has no memory of its own
 TEST_CASE("a large frame without its end octet ends the connection") {
     open_channel(32'768)
         .client([](world& w) {
-            auto bytes = in_frames(pattern(payload_max));
+            auto bytes = in_frames(letters(payload_max));
             bytes.pop_back();
             arrived none;
             feed(w, bytes, 1000, none);

@@ -14,7 +14,7 @@ using spec::basic::deliver;
 namespace {
 
 constexpr deliver to_a{"a", 7, true, "x", "q"};
-constexpr frame_limits limits{100, 100};
+constexpr frame_limits small_frames{100, 100};
 
 struct reading {
     deliver method;
@@ -24,7 +24,7 @@ struct reading {
     explicit reading(std::string_view bytes) {
         proto::connection_options options;
         options.message_size_max = 50;
-        size = read_whole_delivery(bytes, limits, options, method, message);
+        size = read_whole_delivery(bytes, small_frames, options, method, message);
     }
 };
 

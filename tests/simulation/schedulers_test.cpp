@@ -149,7 +149,7 @@ class scheduler_cluster {
 };
 
 void simulate_schedulers(const cluster_scenario& scenario, unsigned seed_count) {
-    for (unsigned seed = 1; seed <= seed_count * (test::is_long_run() ? 20 : 1); ++seed) {
+    for (unsigned seed = 1; seed <= seed_count * (taskwire::test::is_long_run() ? 20 : 1); ++seed) {
         INFO("seed ", seed, ", catch-up ", scenario.catch_up, ", clock ",
              scenario.wrong_clock.count());
         scheduler_cluster cluster(seed, scenario);

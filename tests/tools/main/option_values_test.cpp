@@ -20,7 +20,7 @@
 
 /// Every option of every tool, as its own --help tells them, with values that nobody means: each is
 /// refused by a sentence that names the option, unless the help says that it may be any text.
-using namespace taskwire::tools;
+namespace taskwire::tools {
 
 namespace {
 
@@ -151,3 +151,5 @@ TEST_CASE("unknown option of any tool takes a value that nobody means") {
     MESSAGE(option_count << " options: " << refused << " values refused, " << taken << " taken");
     CHECK(option_count > 150);
 }
+
+} // namespace taskwire::tools

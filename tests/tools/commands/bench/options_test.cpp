@@ -5,8 +5,7 @@
 #include <string>
 #include <vector>
 
-using namespace taskwire::tools;
-using namespace taskwire::tools::bench;
+namespace taskwire::tools::bench {
 
 namespace {
 
@@ -90,3 +89,5 @@ TEST_CASE("what makes no sense is refused") {
     CHECK(failure_of({"both", "-z", "0"}).find("must not be 0") != std::string::npos);
     CHECK(failure_of({"consume", "-r", "5"}).find("--rate does not apply") == 0);
 }
+
+} // namespace taskwire::tools::bench

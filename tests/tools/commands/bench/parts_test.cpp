@@ -12,8 +12,8 @@
 #include <string>
 #include <vector>
 
-using namespace taskwire::tools;
-using namespace taskwire::tools::bench;
+namespace taskwire::tools::bench {
+
 using std::chrono::milliseconds;
 using std::chrono::nanoseconds;
 
@@ -260,3 +260,5 @@ TEST_CASE("the report says all that it should") {
     report.verified.reset();
     CHECK(render(report, options).find("not verified") != std::string::npos);
 }
+
+} // namespace taskwire::tools::bench

@@ -6,8 +6,7 @@
 
 #include <sstream>
 
-using namespace taskwire::tools;
-using namespace taskwire::tools::producer;
+namespace taskwire::tools::producer {
 
 namespace {
 
@@ -269,3 +268,5 @@ TEST_CASE("help fits a terminal, shows examples first and names what works only"
         CHECK(help->find(later) == std::string::npos);
     CHECK(parse_producer_options({"--version"}, ignored) == "taskwire " TASKWIRE_VERSION "\n");
 }
+
+} // namespace taskwire::tools::producer

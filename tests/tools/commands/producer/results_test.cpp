@@ -7,8 +7,7 @@
 #include <cstdio>
 #include <vector>
 
-using namespace taskwire::tools;
-using namespace taskwire::tools::producer;
+namespace taskwire::tools::producer {
 
 TEST_CASE("outcomes come back in the order of the input") {
     std::string seen;
@@ -90,3 +89,5 @@ TEST_CASE("records are counted without being read") {
     CHECK(std::fgetc(file) == 'a');
     std::fclose(file);
 }
+
+} // namespace taskwire::tools::producer

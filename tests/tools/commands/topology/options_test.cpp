@@ -8,8 +8,8 @@
 
 #include <algorithm>
 
-using namespace taskwire::tools;
-using namespace taskwire::tools::topology;
+namespace taskwire::tools::topology {
+
 using namespace std::chrono_literals;
 
 namespace {
@@ -69,3 +69,5 @@ TEST_CASE("commands give the rights that are needed, and only as a comment") {
             "'^(a\\.b|a\\.b\\.failed|a\\.b\\.((retry|lease|reply)\\..+|roll-call|schedule))$'\n") !=
         std::string::npos);
 }
+
+} // namespace taskwire::tools::topology

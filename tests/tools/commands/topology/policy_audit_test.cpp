@@ -6,8 +6,7 @@
 #include <array>
 #include <fstream>
 
-using namespace taskwire::tools;
-using namespace taskwire::tools::topology;
+namespace taskwire::tools::topology {
 
 namespace {
 
@@ -80,3 +79,5 @@ TEST_CASE("patterns are evaluated as in PCRE, or not at all") {
         CHECK_MESSAGE(!pattern_matches(each, "mails.retry.10").has_value(), std::string(each));
     CHECK((pattern_matches("^(a+)+$", std::string(200, 'a') + "!") != true)); // and it returns
 }
+
+} // namespace taskwire::tools::topology
