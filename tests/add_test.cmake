@@ -134,6 +134,9 @@ function(taskwire_register_test name suffix) # LABEL...
         endforeach()
     endforeach()
 
+    set(tests ${PROJECT_SOURCE_DIR}/tests)
+    list(APPEND test_ENVIRONMENT PYTHONPATH=${tests}/support:${tests}/tools/support
+        TASKWIRE_BUILD_DIR=${CMAKE_BINARY_DIR} TASKWIRE_SANITIZE=${TASKWIRE_SANITIZE})
     set(fixtures)
     if(suffix)
         list(APPEND fixtures rabbitmq${suffix})

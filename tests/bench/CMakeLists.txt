@@ -67,7 +67,7 @@ if(NOT TASKWIRE_SANITIZE AND CMAKE_BUILD_TYPE MATCHES "^Rel")
             taskwire_bench_sink)
     # A few hundred messages show that it works, with the installed peers.
     taskwire_add_test(bench-peers extra GROUP release
-        COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/peers_test.py ${CMAKE_CURRENT_BINARY_DIR}
+        COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/peers_test.py
         PROGRAMS taskwire_bench_client taskwire_bench_floor taskwire_bench_rabbitmqc
             taskwire_bench_sink)
 endif()

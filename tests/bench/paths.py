@@ -28,7 +28,9 @@ import measuring
 import rabbitmq
 from results import interleave
 
-sys.path += [str(pathlib.Path(__file__).resolve().parent.parent / each) for each in ("tools/support", "everyday")]
+sys.path += [str(pathlib.Path(__file__).resolve().parents[1] / each)
+             for each in ("support", "tools/support", "everyday")]
+from harness.waiting import until  # noqa: E402
 from method_proxy import MethodProxy  # noqa: E402
 from proxy import Proxy  # noqa: E402
 
@@ -45,11 +47,7 @@ PAIRS = [("--wait", "producer and handlers"), ("--then", "handlers"), ("handlers
 
 
 def time_until(condition):
-    deadline = time.monotonic() + measuring.DEADLINE_S
-    while not condition():
-        if time.monotonic() > deadline:
-            raise measuring.Failed("the tasks have not finished")
-        time.sleep(0.01)
+    until(condition, "the tasks", lambda: time.sleep(0.01), measuring.DEADLINE_S)
     return time.monotonic()
 
 

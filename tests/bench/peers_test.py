@@ -1,8 +1,6 @@
 #!/usr/bin/env python3
 """peers.py works: a few hundred messages of each workload on the sink, with the peers that are here.
 
-    peers_test.py FOLDER
-
 Fetches nothing and needs no broker. It judges no figure.
 """
 
@@ -13,18 +11,16 @@ import sys
 import tempfile
 import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent))
+import peer_clients
+import peers
+from harness.paths import BENCH_PROGRAMS
 
-import peer_clients  # noqa: E402  found beside this file
-import peers  # noqa: E402
-
-FOLDER = sys.argv[1]
 SCRIPT = pathlib.Path(__file__).resolve().parent / "peers.py"
 ON_SINK = [name for name, each in peers.WORKLOADS.items() if not each.on_broker]
 
 
 def compare(*options):
-    return subprocess.run([sys.executable, SCRIPT, "--no-install", *options, FOLDER],
+    return subprocess.run([sys.executable, SCRIPT, "--no-install", *options, BENCH_PROGRAMS],
                           capture_output=True, text=True, timeout=500, check=False)
 
 
@@ -70,4 +66,4 @@ class Peers(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    unittest.main(argv=sys.argv[:1])
+    unittest.main()

@@ -19,57 +19,54 @@ target_link_libraries(taskwire_fault_proxy PRIVATE taskwire::client taskwire_bui
 target_link_libraries(taskwire_chaos_load PRIVATE taskwire::client taskwire_build)
 
 set(here ${CMAKE_CURRENT_SOURCE_DIR})
-set(proxy $<TARGET_FILE:taskwire_fault_proxy>)
-set(load $<TARGET_FILE:taskwire_chaos_load>)
-taskwire_add_test(chaos.proxy extra COMMAND ${python} ${here}/fault_proxy_test.py ${proxy})
+taskwire_add_test(chaos.proxy extra
+    COMMAND ${python} ${here}/fault_proxy_test.py PROGRAMS taskwire_fault_proxy)
 taskwire_add_test(chaos.stops extra BROKER EVERY_VERSION
-    COMMAND ${python} ${here}/stops.py ${worker} ${broker_sh} ${broker_dir})
+    COMMAND ${python} ${here}/stops.py PROGRAMS taskwire-cli)
 
 # Each has a broker of its own. The timeout is for the long form, TASKWIRE_TEST_LONG=1.
 set(own_broker OWN_BROKER PROPERTIES TIMEOUT 7200 COMMAND ${python})
 taskwire_add_test(chaos.library extra GROUP chaos ${own_broker}
-    ${here}/chaos.py library:${load} ${proxy} ${broker_sh} --queue-type quorum)
+    ${here}/chaos.py library --queue-type quorum PROGRAMS taskwire_chaos_load taskwire_fault_proxy)
 taskwire_add_test(chaos.calls extra GROUP chaos ${own_broker}
-    ${here}/calls.py $<TARGET_FILE:taskwire_chaos_calls> ${taskwire} ${proxy} ${broker_sh})
+    ${here}/calls.py PROGRAMS taskwire_chaos_calls taskwire-cli taskwire_fault_proxy)
 taskwire_add_test(chaos.tools extra GROUP chaos ${own_broker}
-    ${here}/chaos.py tools:${producer},${worker} ${proxy} ${broker_sh} --queue-type classic)
+    ${here}/chaos.py tools --queue-type classic PROGRAMS taskwire-cli taskwire_fault_proxy)
 taskwire_add_test(chaos.features extra GROUP chaos ${own_broker}
-    ${here}/chaos.py features:${producer},${worker} ${proxy} ${broker_sh} --queue-type classic)
+    ${here}/chaos.py features --queue-type classic PROGRAMS taskwire-cli taskwire_fault_proxy)
 taskwire_add_test(chaos.cluster extra GROUP chaos NEWEST_VERSION_FIRST ${own_broker}
-    ${here}/cluster.py library:${load} ${broker_sh})
+    ${here}/cluster.py PROGRAMS taskwire_chaos_load)
 taskwire_add_test(chaos.cluster_calls extra GROUP chaos NEWEST_VERSION_FIRST ${own_broker}
-    ${here}/cluster_calls.py $<TARGET_FILE:taskwire_cluster_calls> ${taskwire} ${broker_sh})
+    ${here}/cluster_calls.py PROGRAMS taskwire_cluster_calls taskwire-cli)
 taskwire_add_test(chaos.suspended extra GROUP chaos ${own_broker}
-    ${here}/suspended_test.py ${load} ${broker_sh})
+    ${here}/suspended_test.py PROGRAMS taskwire_chaos_load)
 taskwire_add_test(chaos.reconnections extra GROUP chaos ${own_broker}
-    ${here}/reconnections_test.py ${load} ${proxy} ${broker_sh}
+    ${here}/reconnections_test.py PROGRAMS taskwire_chaos_load taskwire_fault_proxy
     ENVIRONMENT ${taskwire_asan_lean})
 if(NOT TASKWIRE_SANITIZE) # it counts bytes per message, and sanitizers add to them
     taskwire_add_test(chaos.flood extra GROUP chaos ${own_broker}
-        ${here}/flood_test.py ${load} ${broker_sh})
+        ${here}/flood_test.py PROGRAMS taskwire_chaos_load)
 endif()
 taskwire_add_test(chaos.rolling extra EVERY_VERSION_IF_LONG ${own_broker}
-    ${here}/rolling.py ${producer},${worker} ${broker_sh})
+    ${here}/rolling.py PROGRAMS taskwire-cli)
 taskwire_add_test(chaos.away extra EVERY_VERSION_IF_LONG ${own_broker}
-    ${here}/away_test.py $<TARGET_FILE:taskwire_away_answers> ${broker_sh})
+    ${here}/away_test.py PROGRAMS taskwire_away_answers)
 taskwire_add_test(chaos.retries extra EVERY_VERSION_IF_LONG ${own_broker}
-    ${here}/retries.py ${producer} ${worker} ${broker_sh})
+    ${here}/retries.py PROGRAMS taskwire-cli)
 taskwire_add_test(chaos.children extra GROUP chaos ${own_broker}
-    ${here}/children.py ${taskwire} ${broker_sh}
-    ENVIRONMENT TASKWIRE_SANITIZE=${TASKWIRE_SANITIZE})
+    ${here}/children.py PROGRAMS taskwire-cli)
 taskwire_add_test(chaos.results extra GROUP chaos ${own_broker}
-    ${here}/results.py ${taskwire} ${broker_sh})
+    ${here}/results.py PROGRAMS taskwire-cli)
 taskwire_add_test(chaos.moves extra GROUP chaos ${own_broker}
-    ${here}/moves.py ${taskwire} ${broker_sh}
-    ENVIRONMENT TASKWIRE_SANITIZE=${TASKWIRE_SANITIZE})
+    ${here}/moves.py PROGRAMS taskwire-cli)
 taskwire_add_test(chaos.schedules extra GROUP chaos ${own_broker}
-    ${here}/schedules.py ${taskwire} ${broker_sh} faults)
+    ${here}/schedules.py PROGRAMS taskwire-cli)
 taskwire_add_test(chaos.schedule_deploys extra GROUP chaos ${own_broker}
-    ${here}/schedule_deploys.py ${taskwire} ${broker_sh})
+    ${here}/schedule_deploys.py PROGRAMS taskwire-cli)
 taskwire_add_test(chaos.shared_limits extra GROUP chaos ${own_broker}
-    ${here}/shared_limits.py ${taskwire} ${broker_sh} faults)
+    ${here}/shared_limits.py PROGRAMS taskwire-cli)
 taskwire_add_test(chaos.cluster_limits extra GROUP chaos NEWEST_VERSION_FIRST ${own_broker}
-    ${here}/shared_limits.py ${taskwire} ${broker_sh} cluster)
+    ${here}/shared_limits.py cluster PROGRAMS taskwire-cli)
 taskwire_add_test(chaos.delays extra EVERY_VERSION_IF_LONG ${own_broker}
-    ${here}/delays.py ${producer} ${worker} ${broker_sh}
+    ${here}/delays.py PROGRAMS taskwire-cli
     PROPERTIES RUN_SERIAL TRUE) # it measures times

@@ -2,22 +2,19 @@
 """A queue is there although nobody answers for it: makes each state that RabbitMQ has for that, asks
 another node for the queue, and shows whether we know the answer.
 
-Usage: away_test.py AWAY_ANSWERS BROKER_SH
-
 If a new version of RabbitMQ has other words, this fails and names them: they belong into
 `away_answers` (proto/taskwire/proto/refusal.cpp).
 """
 import logging
-import os
 import subprocess
-import sys
-import tempfile
 import threading
 import time
 
 import pika
 
-from chaos_support import Broker, until
+from chaos_support import until
+from harness.broker import own_cluster
+from harness.paths import AWAY_ANSWERS
 
 SILENCE_S = 75  # RabbitMQ 4 looks for the process of a queue 2,000 times, with pauses of 30 ms
 # The channel's process has crashed, as that of 3.10 and 4.0 does for a consumer without a majority.
@@ -56,15 +53,8 @@ class Question(threading.Thread):
 
 
 class States:
-    def __init__(self, script, folder):
-        self.questions, self.nodes = [], []
-        try:
-            for index in range(3):
-                self.nodes.append(Broker(script, os.path.join(folder, f"node{index}"),
-                                         self.nodes[0] if index else None))
-        except BaseException:
-            self.close()
-            raise
+    def __init__(self, nodes):
+        self.questions, self.nodes = [], nodes
 
     def ask(self, state, *queues):
         fresh = [Question(state, self.nodes[0].url, what, queue)
@@ -86,10 +76,6 @@ class States:
         for queue in queues:
             connection.channel().queue_declare(queue, durable=True, arguments={"x-queue-type": kind})
         connection.close()
-
-    def close(self):
-        for each in reversed(self.nodes):
-            each.do("stop")
 
 
 def crash(queue):
@@ -125,11 +111,11 @@ def run(states):
           "answers", patience_s=2 * SILENCE_S)
 
 
-def judge_answers(judge, states):
+def judge_answers(states):
     """Call it while the nodes run: their end answers all that is still open."""
     refused = [each for each in states.questions if each.answer and each.answer[0] != 200]
     lines = "".join(f"{code} {text}\n" for code, text in (each.answer for each in refused))
-    verdicts = subprocess.run([judge], input=lines, stdout=subprocess.PIPE, text=True,
+    verdicts = subprocess.run([AWAY_ANSWERS], input=lines, stdout=subprocess.PIPE, text=True,
                               check=True).stdout.splitlines()
     for each in states.questions:
         print(each.words())
@@ -140,15 +126,11 @@ def judge_answers(judge, states):
 
 
 def main():
-    judge, script = sys.argv[1:]
     logging.getLogger("pika").setLevel(logging.CRITICAL)
-    with tempfile.TemporaryDirectory() as folder:
-        states = States(script, folder)
-        try:
-            run(states)
-            judge_answers(judge, states)
-        finally:
-            states.close()
+    with own_cluster() as nodes:
+        states = States(nodes)
+        run(states)
+        judge_answers(states)
 
 
 if __name__ == "__main__":

@@ -2,18 +2,19 @@
 """Each call of a work_queue ends once, with its own result, while its connection is cut and the broker is restarted.
 With --rates there are no faults, and it prints calls per second beside those of producer --wait.
 
-Usage: calls.py CALLS TASKWIRE PROXY BROKER_SH [--rates]
+Usage: calls.py [--rates]
 """
 import contextlib
 import fcntl
-import os
 import statistics
 import subprocess
 import sys
-import tempfile
 import time
 
-from chaos_support import ALL_S, Broker, Proxy
+from chaos_support import ALL_S
+from harness.broker import own_broker
+from harness.fault_proxy import Proxy
+from harness.paths import CALLS, TASKWIRE
 
 COUNT = 10_000
 NUMBERS = range(1, COUNT + 1)
@@ -24,7 +25,7 @@ for line in sys.stdin:
 """
 
 
-def disturb(calls, broker, proxy):
+def disturb(broker, proxy):
     port = proxy.listen(broker.port)
     url = broker.url.replace(str(broker.port), str(port))
     faults = {1000: lambda: proxy.ask("cut", port, "up", 5000),
@@ -33,7 +34,7 @@ def disturb(calls, broker, proxy):
               6000: lambda: proxy.ask("reset", port),
               7500: lambda: (broker.do("kill"), broker.resume_after_kill())}
     ends = []
-    with subprocess.Popen(["timeout", str(3 * ALL_S), calls, url, "numbers", str(COUNT)], stdout=subprocess.PIPE,
+    with subprocess.Popen(["timeout", str(3 * ALL_S), CALLS, url, "numbers", str(COUNT)], stdout=subprocess.PIPE,
                           text=True) as caller:
         fcntl.fcntl(caller.stdout, fcntl.F_SETPIPE_SZ, 4096)  # so it cannot finish ahead of the faults
         for line in caller.stdout:
@@ -46,9 +47,9 @@ def disturb(calls, broker, proxy):
     print(f"{COUNT} calls, {len(faults)} faults: each call has ended once, with its own result")
 
 
-def compare_rates(calls, taskwire, broker):
-    commands = {"work_queue::call": [calls, broker.url, "numbers", str(COUNT)],
-                "producer --wait": [taskwire, "producer", "-qu", broker.url, "--wait", "numbers"]}
+def compare_rates(broker):
+    commands = {"work_queue::call": [CALLS, broker.url, "numbers", str(COUNT)],
+                "producer --wait": [TASKWIRE, "producer", "-qu", broker.url, "--wait", "numbers"]}
     lines = "".join(f"{each}\n" for each in NUMBERS).encode()
     rates = {name: [] for name in commands}
     for name in 5 * list(commands):
@@ -59,21 +60,19 @@ def compare_rates(calls, taskwire, broker):
         print(f"{name}: {statistics.median(each)} per second ({min(each)} to {max(each)})")
 
 
-def main(calls, taskwire, proxy, broker_sh, *more):
-    with tempfile.TemporaryDirectory() as folder, contextlib.ExitStack() as stack:
-        broker = Broker(broker_sh, os.path.join(folder, "broker"))
-        stack.callback(broker.do, "stop")
-        subprocess.run([taskwire, "producer", "-qu", broker.url, "--create", "numbers"], input=b"", check=True)
+def main(*more):
+    with own_broker() as broker, contextlib.ExitStack() as stack:
+        subprocess.run([TASKWIRE, "producer", "-qu", broker.url, "--create", "numbers"], input=b"", check=True)
         for _ in range(2):
             worker = stack.enter_context(subprocess.Popen([
-                taskwire, "worker", "-qu", broker.url, "--reply", "--stay-open", "-j", "4", "--prefetch", "256",
+                TASKWIRE, "worker", "-qu", broker.url, "--reply", "--stay-open", "-j", "4", "--prefetch", "256",
                 "--max-crashes", "20", "numbers", sys.executable, "-Sc", HANDLER]))
             stack.callback(worker.kill)
         with broker.described_on_failure():
             if "--rates" in more:
-                compare_rates(calls, taskwire, broker)
+                compare_rates(broker)
             else:
-                disturb(calls, broker, stack.enter_context(contextlib.closing(Proxy(proxy))))
+                disturb(broker, stack.enter_context(contextlib.closing(Proxy())))
 
 
 if __name__ == "__main__":

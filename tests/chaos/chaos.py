@@ -1,9 +1,8 @@
 #!/usr/bin/env python3
 """Producers and workers under load while everything around them fails, on one node.
 
-Usage: chaos.py SUBJECT PROXY BROKER_SH [--queue-type T] [--faults N] [--broker-kills N] [--tasks N]
+Usage: chaos.py tools|features|library [--queue-type T] [--faults N] [--broker-kills N] [--tasks N]
                 [--only KIND...]
-       SUBJECT is `tools:PRODUCER,WORKER`, the same with `features:`, or `library:LOAD`
 
 Each kind of fault happens N times, in an order and with numbers that the seed decides
 ($TASKWIRE_TEST_SEED gives a run again). The verdict is a count: what was confirmed must be done.
@@ -15,8 +14,10 @@ import signal
 import tempfile
 import time
 
-from chaos_support import (Broker, Fleet, LONG, PATIENCE_S, Proxy, judged, seeded, subject_of,
-                           until)
+from chaos_support import PATIENCE_S, SUBJECTS, Fleet, judged, seeded, until
+from harness.broker import own_broker
+from harness.fault_proxy import Proxy
+from harness.long_form import LONG
 from ledger import Recoveries
 
 BREAKING = ["cut-up", "cut-down", "cut-reset", "reset", "close", "half-close-up", "half-close-down"]
@@ -28,11 +29,11 @@ CONF, ERL = "consumer_timeout = 1000", "-rabbit channel_tick_interval 200"
 
 
 class Chaos:
-    def __init__(self, folder, arguments, rng):
+    def __init__(self, folder, broker, arguments, rng):
         self.rng, self.recoveries, self.faults = rng, Recoveries(), 0
-        self.broker = Broker(arguments.broker_sh, os.path.join(folder, "broker"), conf=CONF, erl=ERL)
+        self.broker = broker
         self.queue_type = arguments.queue_type
-        self.proxy = Proxy(arguments.proxy)
+        self.proxy = Proxy()
         self.ports = {kind: self.proxy.listen(self.broker.port) for kind in ("producer", "worker")}
         self.broker.declare("chaos", self.queue_type)
         self.has_states = self.broker.version() >= (4, 3)
@@ -42,7 +43,7 @@ class Chaos:
             self.queue_type == "quorum" and arguments.subject.startswith("library")
         urls = {f"{each}_urls": [f"amqp://guest:guest@127.0.0.1:{port}/"]
                 for each, port in self.ports.items()}
-        self.fleet = Fleet(folder, subject_of(arguments.subject), "chaos", rate=arguments.rate,
+        self.fleet = Fleet(folder, SUBJECTS[arguments.subject](), "chaos", rate=arguments.rate,
                            **urls)
 
     def moved_since(self, kind, when):
@@ -196,12 +197,11 @@ class Chaos:
     def close(self):
         self.fleet.close()
         self.proxy.close()
-        self.broker.do("stop")
 
 
 def report(chaos, arguments, seed, begun):
     chaos.recoveries.print()
-    print(json.dumps({"seed": seed, "subject": arguments.subject.partition(":")[0],
+    print(json.dumps({"seed": seed, "subject": arguments.subject,
                       "queue": arguments.queue_type, "faults": chaos.faults,
                       "started": chaos.fleet.started, "seconds": round(time.monotonic() - begun),
                       **chaos.fleet.ledger.verdict()}))
@@ -209,9 +209,7 @@ def report(chaos, arguments, seed, begun):
 
 def main():
     parser = argparse.ArgumentParser(usage=__doc__)
-    parser.add_argument("subject")
-    parser.add_argument("proxy")
-    parser.add_argument("broker_sh")
+    parser.add_argument("subject", choices=SUBJECTS)
     parser.add_argument("--queue-type", default="classic", choices=["classic", "quorum"])
     parser.add_argument("--faults", type=int, default=100 if LONG else 1)
     parser.add_argument("--broker-kills", type=int, default=None)
@@ -227,7 +225,8 @@ def main():
     plan = [each for each in plan if each in (arguments.only or plan)]
     rng.shuffle(plan)
     begun = time.monotonic()
-    with tempfile.TemporaryDirectory() as folder, judged(Chaos(folder, arguments, rng)) as chaos:
+    with tempfile.TemporaryDirectory() as folder, own_broker(conf=CONF, erl=ERL) as broker, \
+            judged(Chaos(folder, broker, arguments, rng)) as chaos:
         until(lambda: chaos.moved_since("worker", 0.0), "the first task", chaos.fleet.tick)
         for number, fault in enumerate(plan):
             if LONG and number % 20 == 0:
@@ -236,7 +235,7 @@ def main():
             chaos.do(fault)
             chaos.run_for(rng.uniform(0.0, 0.1))
         until(lambda: len(chaos.fleet.ledger.fed) >= arguments.tasks, "all tasks",
-              chaos.fleet.tick, 10 * PATIENCE_S)
+              chaos.fleet.tick, patience_s=10 * PATIENCE_S)
         chaos.fleet.settle()
         report(chaos, arguments, seed, begun)
 

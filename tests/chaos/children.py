@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """No task is lost under --stay-open while children, workers and the broker are killed at random.
 
-Usage: children.py TASKWIRE BROKER_SH [TASKS]
+Usage: children.py [TASKS]
 
 The ledger is a file to which the handler appends each task before it answers. One worker is never
 killed, so that its memory can be watched. The test runs on a classic and on a quorum queue.
@@ -14,7 +14,10 @@ import sys
 import tempfile
 import time
 
-from chaos_support import ALL_S, Broker, count_of, figures, seeded, until
+from chaos_support import ALL_S, count_of, seeded, until
+from harness.broker import own_broker
+from harness.paths import TASKWIRE
+from harness.process import figures
 
 HANDLER = """import os, sys
 ledger = os.open(sys.argv[1], os.O_WRONLY | os.O_APPEND)
@@ -30,8 +33,8 @@ GROWTH_MAX_KB = 2048
 
 
 class Chaos:
-    def __init__(self, taskwire, broker, queue_type, ledger, roll):
-        self.command = [taskwire, "worker", "-u", broker.url, "--queue-type", queue_type, "--stay-open", "-j", "2",
+    def __init__(self, broker, queue_type, ledger, roll):
+        self.command = [TASKWIRE, "worker", "-u", broker.url, "--queue-type", queue_type, "--stay-open", "-j", "2",
                         "--prefetch", "64", "--retry", "100ms*", "--max-crashes", "20", queue_type,
                         sys.executable, "-Sc", HANDLER, ledger]
         self.broker, self.roll = broker, roll
@@ -72,20 +75,21 @@ class Chaos:
                 pass
 
 
-def run(taskwire, broker, queue_type, ledger, count, roll):
+def run(broker, queue_type, ledger, count, roll):
     """The queue is named after its type."""
     tasks = [f"{number:0{LINE_SIZE - 1}}" for number in range(count)]
     ledger.write_text("")
-    subprocess.run([taskwire, "producer", "-u", broker.url, "--create", "--queue-type", queue_type, queue_type],
+    subprocess.run([TASKWIRE, "producer", "-u", broker.url, "--create", "--queue-type", queue_type, queue_type],
                    input="\n".join(tasks), text=True, check=True)
     sizes_kb = []
-    with Chaos(taskwire, broker, queue_type, ledger, roll) as chaos, broker.described_on_failure():
+    with Chaos(broker, queue_type, ledger, roll) as chaos, broker.described_on_failure():
         for kill in range(1, KILL_COUNT + 1):
             until(lambda: ledger.stat().st_size >= LINE_SIZE * count * kill / (KILL_COUNT + 1),
                   f"progress before kill {kill}")
             sizes_kb.append(figures(chaos.workers[0].pid)["rss_kb"])
             chaos.kill_broker() if kill in BROKER_KILLS else chaos.kill_process()
-        until(lambda: set(ledger.read_text().split()) == set(tasks), "all tasks", lambda: time.sleep(0.2), ALL_S)
+        until(lambda: set(ledger.read_text().split()) == set(tasks), "all tasks", lambda: time.sleep(0.2),
+              patience_s=ALL_S)
         sizes_kb.append(figures(chaos.workers[0].pid)["rss_kb"])
     settled_kb = sizes_kb[KILL_COUNT // 2]
     print(f"{queue_type}: {count} tasks, none lost, {ledger.stat().st_size // LINE_SIZE - count} ran again; "
@@ -94,15 +98,11 @@ def run(taskwire, broker, queue_type, ledger, count, roll):
     assert os.environ.get("TASKWIRE_SANITIZE") or sizes_kb[-1] - settled_kb < GROWTH_MAX_KB, "the worker grows"
 
 
-def main(taskwire, broker_sh, *more):
+def main(*more):
     count, roll = count_of(more, 30_000, 100_000), seeded()[1]
-    with tempfile.TemporaryDirectory() as folder:
-        broker = Broker(broker_sh, os.path.join(folder, "broker"))
-        try:
-            for queue_type in ("classic", "quorum"):
-                run(taskwire, broker, queue_type, pathlib.Path(folder, "ledger"), count, roll)
-        finally:
-            broker.do("stop")
+    with tempfile.TemporaryDirectory() as folder, own_broker() as broker:
+        for queue_type in ("classic", "quorum"):
+            run(broker, queue_type, pathlib.Path(folder, "ledger"), count, roll)
 
 
 if __name__ == "__main__":

@@ -1,8 +1,7 @@
 #!/usr/bin/env python3
 """Producers and workers on a cluster of three nodes, one of which fails at a time.
 
-Usage: cluster.py SUBJECT BROKER_SH [--kills N] [--suspensions N] [--partitions N] [--tasks N]
-       SUBJECT is `tools:PRODUCER,WORKER` or `library:LOAD`
+Usage: cluster.py [library|tools] [--kills N] [--suspensions N] [--partitions N] [--tasks N]
 
 The queue is a quorum queue with a member on each node; every program is given all three URLs. In
 turn nodes are killed (SIGKILL) and booted again, suspended (SIGSTOP of every thread) until all
@@ -12,12 +11,12 @@ they must find another node by themselves. The verdict is a count: what was conf
 import argparse
 import itertools
 import json
-import os
 import tempfile
 import time
 
-from chaos_support import (Broker, Fleet, LONG, PATIENCE_S, judged, meanwhile, seeded, subject_of,
-                           until)
+from chaos_support import PATIENCE_S, SUBJECTS, Fleet, judged, meanwhile, seeded, until
+from harness.broker import own_cluster
+from harness.long_form import LONG
 from ledger import Recoveries
 
 QUEUE = "cluster"
@@ -28,21 +27,13 @@ CONF, ERL = "cluster_partition_handling = autoheal", "-kernel net_ticktime 12"
 
 
 class Cluster:
-    def __init__(self, script, folder):
-        first = Broker(script, os.path.join(folder, "node0"), conf=CONF, erl=ERL)
-        self.nodes = [first]
-        try:
-            for index in (1, 2):
-                self.nodes.append(Broker(script, os.path.join(folder, f"node{index}"), first, CONF,
-                                         ERL))
-            first.declare(QUEUE, "quorum")
-            members = first.eval(f"{self.queue()}, N = maps:get(nodes, amqqueue:get_type_state(Q)), "
-                                 "if is_map(N) -> map_size(N); true -> length(N) end.")
-            if int(members) != 3:
-                raise AssertionError(f"the queue has {members} members, not 3")
-        except BaseException:
-            self.close()
-            raise
+    def __init__(self, nodes):
+        self.nodes, first = nodes, nodes[0]
+        first.declare(QUEUE, "quorum")
+        members = first.eval(f"{self.queue()}, N = maps:get(nodes, amqqueue:get_type_state(Q)), "
+                             "if is_map(N) -> map_size(N); true -> length(N) end.")
+        if int(members) != 3:
+            raise AssertionError(f"the queue has {members} members, not 3")
         self.names = {each.eval("node().").strip("'\n"): each for each in self.nodes}
 
     @staticmethod
@@ -68,19 +59,15 @@ class Cluster:
         other = next(each for each in self.nodes if each is not of)
         return int(other.eval("length(rabbit_nodes:all_running())."))
 
-    def close(self):
-        for each in reversed(self.nodes):
-            each.do("stop")
-
 
 class Chaos:
-    def __init__(self, folder, arguments, rng):
+    def __init__(self, folder, nodes, arguments, rng):
         self.rng, self.recoveries = rng, Recoveries()
         self.faults, self.leaders_hit = 0, 0
-        self.cluster = Cluster(arguments.broker_sh, folder)
+        self.cluster = Cluster(nodes)
         self.in_turn = itertools.cycle(self.cluster.nodes)
         urls = [each.url for each in self.cluster.nodes]
-        self.fleet = Fleet(folder, subject_of(arguments.subject), QUEUE, rate=arguments.rate,
+        self.fleet = Fleet(folder, SUBJECTS[arguments.subject](), QUEUE, rate=arguments.rate,
                            producer_urls=urls, worker_urls=urls)
 
     def meanwhile(self, call, *arguments):
@@ -152,7 +139,6 @@ class Chaos:
 
     def close(self):
         self.fleet.close()
-        self.cluster.close()
 
 
 def plan_of(arguments, rng):
@@ -164,8 +150,7 @@ def plan_of(arguments, rng):
 
 def main():
     parser = argparse.ArgumentParser(usage=__doc__)
-    parser.add_argument("subject")
-    parser.add_argument("broker_sh")
+    parser.add_argument("subject", nargs="?", default="library", choices=SUBJECTS)
     parser.add_argument("--kills", type=int, default=12 if LONG else 1)
     parser.add_argument("--suspensions", type=int, default=6 if LONG else 1)
     parser.add_argument("--partitions", type=int, default=4 if LONG else 0)
@@ -174,17 +159,18 @@ def main():
     arguments = parser.parse_args()
     seed, rng = seeded()
     begun = time.monotonic()
-    with tempfile.TemporaryDirectory() as folder, judged(Chaos(folder, arguments, rng)) as chaos:
+    with tempfile.TemporaryDirectory() as folder, own_cluster(conf=CONF, erl=ERL) as nodes, \
+            judged(Chaos(folder, nodes, arguments, rng)) as chaos:
         chaos.await_every("begin", 0)
         for fault in plan_of(arguments, rng):
             print(f"{time.monotonic() - begun:6.1f} s: {fault}, "
                   f"{len(chaos.fleet.ledger.confirmed)} tasks confirmed", flush=True)
             chaos.do(fault)
         until(lambda: len(chaos.fleet.ledger.fed) >= arguments.tasks, "all tasks",
-              chaos.fleet.tick, 10 * PATIENCE_S)
+              chaos.fleet.tick, patience_s=10 * PATIENCE_S)
         counts = chaos.verdict()
         chaos.recoveries.print()
-        print(json.dumps({"seed": seed, "subject": arguments.subject.partition(":")[0],
+        print(json.dumps({"seed": seed, "subject": arguments.subject,
                           "faults": chaos.faults, "of_these_on_the_leader": chaos.leaders_hit,
                           "seconds": round(time.monotonic() - begun), **counts}))
 

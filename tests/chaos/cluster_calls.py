@@ -4,7 +4,7 @@
 Each call must end once. Calls that start during the outage, and another producer's tasks, must be done within 15 s.
 The worker has a backlog of earlier calls at that time. Each of those must be answered, or be in the failed queue.
 
-Usage: cluster_calls.py CALLS TASKWIRE BROKER_SH [--stops N] [--down SECONDS] [--rate PER_SECOND] [--reply-timeout TIME]
+Usage: cluster_calls.py [--stops N] [--down SECONDS] [--rate PER_SECOND] [--reply-timeout TIME]
 """
 import argparse
 import collections
@@ -19,8 +19,11 @@ import time
 
 import pika
 
-from chaos_support import LONG, meanwhile, until
-from cluster import QUEUE, Cluster
+from chaos_support import meanwhile, until
+from cluster import CONF, ERL, QUEUE, Cluster
+from harness.broker import own_cluster
+from harness.long_form import LONG
+from harness.paths import CLUSTER_CALLS, TASKWIRE
 
 LATENCY_MAX_S = 15
 BACKLOG = 40  # for each caller; more than the worker can hold
@@ -83,9 +86,9 @@ def take_failed(url):
 def survive(arguments, cluster, gate, node, fault):
     others = [each.url for each in cluster.nodes if each is not node]
     urls = ",".join([node.url, *others])
-    wait = [arguments.taskwire, "producer", "--wait", QUEUE, "-u"]
+    wait = [TASKWIRE, "producer", "--wait", QUEUE, "-u"]
     with contextlib.ExitStack() as stack:
-        callers = [Caller(stack, "work_queue", [arguments.calls, urls, QUEUE, str(arguments.down + 20)]),
+        callers = [Caller(stack, "work_queue", [CLUSTER_CALLS, urls, QUEUE, str(arguments.down + 20)]),
                    Caller(stack, "producer --wait", [*wait, urls]),
                    Caller(stack, "another node's producer", [*wait, others[0]])]
 
@@ -118,18 +121,16 @@ def survive(arguments, cluster, gate, node, fault):
 
 def main():
     parser = argparse.ArgumentParser(usage=__doc__)
-    for name in ("calls", "taskwire", "broker_sh"):
-        parser.add_argument(name)
     parser.add_argument("--stops", type=int, default=3 if LONG else 0, help="before one node is killed")
     parser.add_argument("--down", type=int, default=60 if LONG else 20)
     parser.add_argument("--rate", type=int, default=45 if LONG else 15)
     parser.add_argument("--reply-timeout", default="5s")
     arguments = parser.parse_args()
-    with tempfile.TemporaryDirectory() as folder, contextlib.ExitStack() as stack:
-        cluster = stack.enter_context(contextlib.closing(Cluster(arguments.broker_sh, folder)))
+    with own_cluster(conf=CONF, erl=ERL) as nodes, contextlib.ExitStack() as stack:
+        cluster = Cluster(nodes)
         gate = stack.enter_context(tempfile.NamedTemporaryFile())
         worker = stack.enter_context(subprocess.Popen([
-            arguments.taskwire, "worker", "-u", ",".join(each.url for each in cluster.nodes), "--reply", "--stay-open",
+            TASKWIRE, "worker", "-u", ",".join(each.url for each in cluster.nodes), "--reply", "--stay-open",
             "-j", "4", "--prefetch", "32", "--reply-timeout", arguments.reply_timeout,
             QUEUE, sys.executable, "-Sc", HANDLER, gate.name]))
         stack.callback(worker.kill)

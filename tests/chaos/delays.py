@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """No delayed task is lost or begins too early, while producers, workers and the broker are killed.
 
-Usage: delays.py PRODUCER WORKER BROKER_SH [--tasks N] [--kills N] [--longest S] [--queue-type T]
+Usage: delays.py [--tasks N] [--kills N] [--longest S] [--queue-type T]
 
 Each producer delays its tasks by a random time, a new one each time that it is started. The ledger is
 what the commands have written, with the time when they began. How late tasks begin counts except from a
@@ -10,11 +10,13 @@ kill of the broker until those that were due meanwhile have begun.
 import argparse
 import json
 import math
-import os
 import tempfile
 import time
 
-from chaos_support import ALL_S, Broker, Fleet, LONG, Tools, judged, seeded, until
+from chaos_support import ALL_S, Fleet, Tools, judged, seeded, until
+from harness.broker import own_broker
+from harness.long_form import LONG
+from harness.paths import WORKER
 
 KILLED = ["producer", "worker", "producer", "broker", "producer", "worker", "producer", "worker"]
 LATE_MS_MAX = 1000  # at the 99th percentile
@@ -37,7 +39,7 @@ class Delayed(Tools):
 
     def worker(self, url, name, _index, ledger):
         # A task takes a slot's channel for the last second of its delay.
-        return [self.worker_path, "-q", "--url", url, "--heartbeat", "2s", "-j", "40", name, "--shell",
+        return [WORKER, "-q", "--url", url, "--heartbeat", "2s", "-j", "40", name, "--shell",
                 "read -r body; printf '%s %s %s %s %s\\n' $body $TASK_REDELIVERED $TASK_ID "
                 f"$(date +%s%3N) $TASK_H_TASK_NOT_BEFORE >>{ledger}"]
 
@@ -63,13 +65,13 @@ class DelayingFleet(Fleet):
 
 
 class Delays:
-    def __init__(self, folder, arguments, rng):
+    def __init__(self, folder, broker, arguments, rng):
         self.rng, self.arguments = rng, arguments
-        self.broker = Broker(arguments.broker_sh, os.path.join(folder, "broker"))
+        self.broker = broker
         self.broker.declare("delays", arguments.queue_type)
         urls = [self.broker.url]
         self.fleet = DelayingFleet(
-            folder, Delayed(arguments.producer, arguments.worker), "delays", producer_urls=urls,
+            folder, Delayed(), "delays", producer_urls=urls,
             worker_urls=urls, producers=4, workers=3, rate=arguments.rate, rng=rng,
             longest_ms=arguments.longest * 1000)
         self.outages = []  # (from, until)
@@ -93,14 +95,14 @@ class Delays:
         ledger, kills = self.fleet.ledger, self.arguments.kills
         for number in range(kills):
             share = self.arguments.tasks * (number + 1) // (kills + 1)
-            until(lambda: len(ledger.fed) >= share, f"{share} tasks", self.fleet.tick, ALL_S)
+            until(lambda: len(ledger.fed) >= share, f"{share} tasks", self.fleet.tick, patience_s=ALL_S)
             self.kill(KILLED[number % len(KILLED)])
-        until(lambda: len(ledger.fed) >= self.arguments.tasks, "all tasks", self.fleet.tick, ALL_S)
+        until(lambda: len(ledger.fed) >= self.arguments.tasks, "all tasks", self.fleet.tick, patience_s=ALL_S)
         self.fleet.is_feeding = False
         until(lambda: ledger.confirmed == set(ledger.fed.values()), "the last confirmations",
-              self.fleet.tick, ALL_S)
+              self.fleet.tick, patience_s=ALL_S)
         until(lambda: ledger.confirmed <= ledger.done.keys(), "the last tasks", self.fleet.tick,
-              self.arguments.longest + ALL_S)
+              patience_s=self.arguments.longest + ALL_S)
 
     def disturbed(self, tasks):
         """The times from each kill of the broker until no task was overdue any more."""
@@ -134,14 +136,10 @@ class Delays:
 
     def close(self):
         self.fleet.close()
-        self.broker.do("stop")
 
 
 def main():
     parser = argparse.ArgumentParser(usage=__doc__)
-    parser.add_argument("producer")
-    parser.add_argument("worker")
-    parser.add_argument("broker_sh")
     parser.add_argument("--queue-type", default="classic", choices=["classic", "quorum"])
     parser.add_argument("--tasks", type=int, default=10_000 if LONG else ALL_S)
     parser.add_argument("--kills", type=int, default=80 if LONG else 4)
@@ -150,7 +148,8 @@ def main():
     arguments = parser.parse_args()
     seed, rng = seeded()
     begun = time.monotonic()
-    with tempfile.TemporaryDirectory() as folder, judged(Delays(folder, arguments, rng)) as delays:
+    with tempfile.TemporaryDirectory() as folder, own_broker() as broker, \
+            judged(Delays(folder, broker, arguments, rng)) as delays:
         delays.run()
         print(json.dumps({"seed": seed, "queue": arguments.queue_type, "kills": arguments.kills,
                           **delays.judge(), "minutes": round((time.monotonic() - begun) / 60, 1)}))

@@ -1,19 +1,15 @@
 #!/usr/bin/env python3
-"""The fault proxy itself, between plain sockets.
-
-Usage: fault_proxy_test.py PROXY
-"""
+"""The fault proxy itself, between plain sockets."""
 import socket
-import sys
 import time
 import unittest
 
-from chaos_support import Proxy
+from harness.fault_proxy import Proxy
 
 
 class FaultProxy(unittest.TestCase):
     def setUp(self):
-        self.proxy = Proxy(sys.argv[1])
+        self.proxy = Proxy()
         self.addCleanup(self.proxy.close)
         self.server = socket.create_server(("127.0.0.1", 0))
         self.addCleanup(self.server.close)
@@ -122,4 +118,4 @@ class FaultProxy(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    unittest.main(argv=sys.argv[:1], verbosity=2)
+    unittest.main(verbosity=2)

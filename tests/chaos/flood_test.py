@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Publishing to a broker that has blocked publishers takes only the window's memory.
 
-Usage: flood_test.py LOAD BROKER_SH [COUNT]
+Usage: flood_test.py [COUNT]
 
 One program never waits: the window refuses at once what it cannot hold. Another one waits for room,
 as it should: nothing is refused, and it holds only its 1,000 unconfirmed messages.
@@ -12,7 +12,10 @@ import sys
 import tempfile
 import time
 
-from chaos_support import Broker, Process, count_of, figures, until
+from chaos_support import count_of, until
+from harness.broker import own_broker
+from harness.paths import LOAD
+from harness.process import Process, figures
 
 COUNT_LONG, COUNT_SHORT = 1_000_000, 150_000
 HELD = 101_000  # unconfirmed_count_max and waiting_count_max
@@ -33,20 +36,20 @@ def await_alarm(broker, pid):
     return figures(pid)
 
 
-def begin(folder, load, broker, mode, number):
+def begin(folder, broker, mode, number):
     """A program that has connected, and its memory then."""
-    process = Process(folder, mode, [load, mode, broker.url, mode, number], mode == "produce")
+    process = Process(folder, mode, [LOAD, mode, broker.url, mode, number], mode == "produce")
     until(lambda: broker.do("ctl", "-q", "list_channels", "confirm").split()[1:] == ["true"],
           "a publisher", lambda: time.sleep(0.05))
     return process
 
 
-def heedless(folder, load, broker, count):
-    idle = begin(folder, load, broker, "flood", "0")
+def heedless(folder, broker, count):
+    idle = begin(folder, broker, "flood", "0")
     before_kb = figures(idle.popen.pid)["rss_kb"]
     idle.close()
     broker.alarm(True)
-    process, counts = Process(folder, "flood", [load, "flood", broker.url, "flood", str(count)]), [""]
+    process, counts = Process(folder, "flood", [LOAD, "flood", broker.url, "flood", str(count)]), [""]
 
     def said(words):
         counts[:] = process.tail.lines()[-1:] or counts
@@ -71,8 +74,8 @@ def heedless(folder, load, broker, count):
         raise AssertionError(f"{after['peak_kb']} kB, more than {limit_kb} kB")
 
 
-def patient(folder, load, broker, count):
-    process = begin(folder, load, broker, "produce", "30")
+def patient(folder, broker, count):
+    process = begin(folder, broker, "produce", "30")
     before_kb = figures(process.popen.pid)["rss_kb"]
     lines = b"".join(b"%0*d\n" % (LINE, number) for number in range(count))
     broker.alarm(True)
@@ -110,16 +113,11 @@ def patient(folder, load, broker, count):
 
 
 def main():
-    load, script, *more = sys.argv[1:]
-    count = count_of(more, COUNT_SHORT, COUNT_LONG)
-    with tempfile.TemporaryDirectory() as folder:
-        broker = Broker(script, os.path.join(folder, "broker"))
-        try:
-            for name, run, messages in (("flood", heedless, count), ("produce", patient, count // 10)):
-                broker.declare(name, "classic")
-                run(folder, load, broker, messages)
-        finally:
-            broker.do("stop")
+    count = count_of(sys.argv[1:], COUNT_SHORT, COUNT_LONG)
+    with tempfile.TemporaryDirectory() as folder, own_broker() as broker:
+        for name, run, messages in (("flood", heedless, count), ("produce", patient, count // 10)):
+            broker.declare(name, "classic")
+            run(folder, broker, messages)
 
 
 if __name__ == "__main__":

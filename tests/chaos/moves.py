@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """No task is lost while taskwire move, the source broker and the target broker are killed at random.
 
-Usage: moves.py TASKWIRE BROKER_SH [TASKS]
+Usage: moves.py [TASKS]
 """
 import contextlib
 import json
@@ -9,9 +9,11 @@ import os
 import signal
 import subprocess
 import sys
-import tempfile
 
-from chaos_support import ALL_S, Broker, count_of, figures, is_running, seeded, until
+from chaos_support import ALL_S, count_of, seeded, until
+from harness.broker import own_broker
+from harness.paths import TASKWIRE
+from harness.process import figures, is_running
 
 MOVER_KILL_COUNT = 6
 GROWTH_MAX_KB = 4096
@@ -74,10 +76,5 @@ def main(source, target, count):
 
 
 if __name__ == "__main__":
-    TASKWIRE, broker_sh, *more = sys.argv[1:]
-    with tempfile.TemporaryDirectory() as folder, contextlib.ExitStack() as stack:
-        brokers = []
-        for name in ("source", "target"):
-            brokers.append(Broker(broker_sh, os.path.join(folder, name)))
-            stack.callback(brokers[-1].do, "stop")
-        main(*brokers, count_of(more, 20_000, 100_000))
+    with own_broker() as source, own_broker() as target:
+        main(source, target, count_of(sys.argv[1:], 20_000, 100_000))

@@ -1,14 +1,18 @@
 #!/usr/bin/env python3
 """A producer and a consumer of the library survive many losses and hold no more than before.
 
-Usage: reconnections_test.py LOAD PROXY BROKER_SH [COUNT]
+Usage: reconnections_test.py [COUNT]
 """
 import os
 import sys
 import tempfile
 import time
 
-from chaos_support import Broker, Process, Proxy, count_of, figures, until
+from chaos_support import count_of, until
+from harness.broker import own_broker
+from harness.fault_proxy import Proxy
+from harness.paths import LOAD
+from harness.process import Process, figures
 
 COUNT_LONG, COUNT_SHORT, WARM = 1000, 60, 20
 RSS_GROWTH_MAX_KB = 2048
@@ -25,16 +29,15 @@ def lose(proxy, port, processes, count):
 
 
 def main():
-    load, program, script, *more = sys.argv[1:]
-    count = count_of(more, COUNT_SHORT, COUNT_LONG)
-    with tempfile.TemporaryDirectory() as folder:
-        broker, proxy, processes = Broker(script, os.path.join(folder, "broker")), Proxy(program), []
+    count = count_of(sys.argv[1:], COUNT_SHORT, COUNT_LONG)
+    with tempfile.TemporaryDirectory() as folder, own_broker() as broker:
+        proxy, processes = Proxy(), []
         try:
             broker.declare("many", "classic")
             port = proxy.listen(broker.port)
             url = f"amqp://guest:guest@127.0.0.1:{port}/"
             for mode in ("produce", "consume"):
-                processes.append(Process(folder, mode, [load, mode, url, "many", "30"],
+                processes.append(Process(folder, mode, [LOAD, mode, url, "many", "30"],
                                          mode == "produce"))
             until(lambda: proxy.ask("count", port)[0] == 2, "two connections")
             os.write(processes[0].popen.stdin.fileno(), b"first\n")
@@ -58,7 +61,6 @@ def main():
             for each in processes:
                 each.close()
             proxy.close()
-            broker.do("stop")
 
 
 if __name__ == "__main__":

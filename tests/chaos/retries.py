@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """No failure of a task loses it, while producers, workers and the broker are killed.
 
-Usage: retries.py PRODUCER WORKER BROKER_SH [--tasks N] [--failing N] [--kills N] [--queue-type T]
+Usage: retries.py [--tasks N] [--failing N] [--kills N] [--queue-type T]
 
 The commands of the first part fail twice, then succeed: each task must be done, at attempts that
 were numbered 1, 2 and 3. Those of the second always fail: each task must be in the failed queue, with
@@ -16,7 +16,11 @@ import time
 
 import pika
 
-from chaos_support import ALL_S, Broker, Fleet, LONG, Tail, Tools, judged, seeded, until
+from chaos_support import ALL_S, Fleet, Tools, judged, seeded, until
+from harness.broker import own_broker
+from harness.long_form import LONG
+from harness.paths import WORKER
+from harness.process import Tail
 
 KILLED = ["producer", "worker", "broker"]
 BACKLOG_MAX = 5000  # so that producers still publish when the last of the kills comes
@@ -25,13 +29,12 @@ BACKLOG_MAX = 5000  # so that producers still publish when the last of the kills
 class Failing(Tools):
     """Its commands write down each attempt."""
 
-    def __init__(self, producer, worker, folder, queue_type):
-        super().__init__(producer, worker)
+    def __init__(self, folder, queue_type):
         self.attempts, self.queue_type = os.path.join(folder, "attempts"), queue_type
         self.succeeds_at = 3
 
     def worker(self, url, name, index, ledger):
-        return [self.worker_path, "-q", "--url", url, "--heartbeat", "2s", "--queue-type",
+        return [WORKER, "-q", "--url", url, "--heartbeat", "2s", "--queue-type",
                 self.queue_type, "-j", "16" if LONG else "2", "--retry", "500ms,1s", "--breaker", "0", name, "--shell",
                 f"read -r body; echo $body $TASK_ATTEMPT >>{self.attempts}; "
                 f"[ $TASK_ATTEMPT = {self.succeeds_at} ] || {{ echo attempt $TASK_ATTEMPT >&2; exit 7; }}; "
@@ -39,10 +42,10 @@ class Failing(Tools):
 
 
 class Retries:
-    def __init__(self, folder, arguments, rng):
+    def __init__(self, folder, broker, arguments, rng):
         self.rng, self.arguments = rng, arguments
-        self.broker = Broker(arguments.broker_sh, os.path.join(folder, "broker"))
-        self.subject = Failing(arguments.producer, arguments.worker, folder, arguments.queue_type)
+        self.broker = broker
+        self.subject = Failing(folder, arguments.queue_type)
         self.broker.declare("retries", arguments.queue_type)
         urls = [self.broker.url]
         self.fleet = Fleet(folder, self.subject, "retries", producer_urls=urls, worker_urls=urls,
@@ -70,17 +73,17 @@ class Retries:
         ledger, kills = self.fleet.ledger, self.arguments.kills
         for number in range(kills):
             share = self.arguments.tasks * number // (kills + 1)
-            until(lambda: len(ledger.done) > share, f"{share} tasks", self.tick, ALL_S)
+            until(lambda: len(ledger.done) > share, f"{share} tasks", self.tick, patience_s=ALL_S)
             self.kill(KILLED[number % len(KILLED)])
-        until(lambda: len(ledger.fed) >= self.arguments.tasks, "all tasks", self.tick, ALL_S)
+        until(lambda: len(ledger.fed) >= self.arguments.tasks, "all tasks", self.tick, patience_s=ALL_S)
         self.fleet.is_feeding = False
         until(lambda: ledger.confirmed == set(ledger.fed.values()), "the last confirmations",
-              self.tick, ALL_S)
+              self.tick, patience_s=ALL_S)
 
     def judge_done(self):
         """Each was done, and none of its attempts is missing."""
         ledger = self.fleet.ledger
-        until(lambda: ledger.confirmed <= ledger.done.keys(), "the last tasks", self.tick, ALL_S)
+        until(lambda: ledger.confirmed <= ledger.done.keys(), "the last tasks", self.tick, patience_s=ALL_S)
         self.tick()
         wrong = {body: dict(self.seen[body]) for body in ledger.confirmed
                  if self.seen[body].keys() != {1, 2, 3}}
@@ -94,10 +97,10 @@ class Retries:
         be there, too: copies of some that are done, which the kills have hit again and again."""
         begun = time.monotonic()
         until(lambda: "retries.failed" in self.broker.do("ctl", "-q", "list_queues", "name"),
-              "the failed queue", self.tick, ALL_S)
+              "the failed queue", self.tick, patience_s=ALL_S)
         channel = pika.BlockingConnection(pika.URLParameters(self.broker.url)).channel()
         until(lambda: channel.queue_declare("retries.failed", passive=True).method.message_count > 0,
-              "a failed task", self.tick, ALL_S)  # before it has one, it may not be able to answer a get
+              "a failed task", self.tick, patience_s=ALL_S)  # before it has one, it may not be able to answer a get
         failed = collections.Counter()
 
         def look():
@@ -111,7 +114,7 @@ class Retries:
                     raise AssertionError(f"{body}: {facts}")
                 failed[body.decode()] += 1
 
-        until(lambda: len(failed) >= count, f"{count} failed tasks", look, ALL_S)
+        until(lambda: len(failed) >= count, f"{count} failed tasks", look, patience_s=ALL_S)
         return {"failed": len(failed), "failed_twice": sum(failed.values()) - len(failed),
                 "seconds": round(time.monotonic() - begun, 1)}
 
@@ -129,14 +132,10 @@ class Retries:
     def close(self):
         self.fleet.close()
         self.attempts.file.close()
-        self.broker.do("stop")
 
 
 def main():
     parser = argparse.ArgumentParser(usage=__doc__)
-    parser.add_argument("producer")
-    parser.add_argument("worker")
-    parser.add_argument("broker_sh")
     parser.add_argument("--queue-type", default="quorum", choices=["classic", "quorum"])
     parser.add_argument("--tasks", type=int, default=100_000 if LONG else 300)
     parser.add_argument("--failing", type=int, default=20_000 if LONG else 60)
@@ -145,7 +144,8 @@ def main():
     arguments = parser.parse_args()
     seed, rng = seeded()
     begun = time.monotonic()
-    with tempfile.TemporaryDirectory() as folder, judged(Retries(folder, arguments, rng)) as retries:
+    with tempfile.TemporaryDirectory() as folder, own_broker() as broker, \
+            judged(Retries(folder, broker, arguments, rng)) as retries:
         retries.run()
         report = {"seed": seed, "queue": arguments.queue_type, "kills": arguments.kills,
                   **retries.judge_done(), "minutes": round((time.monotonic() - begun) / 60, 1)}

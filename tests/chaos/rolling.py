@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """A rolling restart: three nodes, one after the other, are stopped in good order and come back.
 
-Usage: rolling.py PRODUCER,WORKER BROKER_SH [--tasks N] [--rounds N] [--stop-s S]
+Usage: rolling.py [--tasks N] [--rounds N] [--stop-s S]
 
 One producer and two workers for a classic queue, which is on one node only, and as many for a
 quorum queue run from the beginning to the end. Tasks are fed as long as nodes are being restarted.
@@ -14,7 +14,10 @@ import subprocess
 import tempfile
 import time
 
-from chaos_support import Broker, Fleet, LONG, PATIENCE_S, Tools, judged, meanwhile, until
+from chaos_support import PATIENCE_S, Fleet, Tools, judged, meanwhile, until
+from harness.broker import own_cluster
+from harness.long_form import LONG
+from harness.paths import PRODUCER
 
 TYPES = ("classic", "quorum")
 
@@ -70,21 +73,13 @@ class Fleets:
 
 
 class Rolling:
-    def __init__(self, folder, arguments):
-        self.nodes = []
-        try:
-            for index in range(3):
-                self.nodes.append(Broker(arguments.broker_sh, os.path.join(folder, f"node{index}"),
-                                         self.nodes[0] if index else None))
-            producer = arguments.tools.split(",")[0]
-            for kind in TYPES:  # the last node is the home of the classic queue
-                subprocess.run([producer, "--url", self.nodes[-1].url, "--create", "--queue-type",
-                                kind, kind], stdin=subprocess.DEVNULL, check=True)
-        except BaseException:
-            self.stop()
-            raise
+    def __init__(self, folder, nodes, arguments):
+        self.nodes = nodes
+        for kind in TYPES:  # the last node is the home of the classic queue
+            subprocess.run([PRODUCER, "--url", self.nodes[-1].url, "--create", "--queue-type",
+                            kind, kind], stdin=subprocess.DEVNULL, check=True)
         urls = [each.url for each in self.nodes]
-        self.fleet = Fleets(folder, Patient(*arguments.tools.split(",")), urls, arguments.rate)
+        self.fleet = Fleets(folder, Patient(), urls, arguments.rate)
 
     def restart(self, node, stop_s):
         meanwhile(self.fleet.tick, node.stop_alone)
@@ -93,26 +88,20 @@ class Rolling:
         meanwhile(self.fleet.tick, node.do, "resume")
         self.fleet.await_progress("tasks done after a restart")
 
-    def stop(self):
-        for each in reversed(self.nodes):
-            each.do("stop")
-
     def close(self):
         self.fleet.close()
-        self.stop()
 
 
 def main():
     parser = argparse.ArgumentParser(usage=__doc__)
-    parser.add_argument("tools")
-    parser.add_argument("broker_sh")
     parser.add_argument("--rounds", type=int, default=2 if LONG else 1)
     parser.add_argument("--stop-s", type=float, default=30 if LONG else 1)
     parser.add_argument("--tasks", type=int, default=10_000 if LONG else 300, help="of each queue")
     parser.add_argument("--rate", type=int, default=25 if LONG else 20, help="tasks per second")
     arguments = parser.parse_args()
     begun = time.monotonic()
-    with tempfile.TemporaryDirectory() as folder, judged(Rolling(folder, arguments)) as test:
+    with tempfile.TemporaryDirectory() as folder, own_cluster() as nodes, \
+            judged(Rolling(folder, nodes, arguments)) as test:
         test.fleet.await_progress("the first tasks")
         for number in range(arguments.rounds * len(test.nodes)):
             index = number % len(test.nodes)
@@ -120,7 +109,7 @@ def main():
                   flush=True)
             test.restart(test.nodes[index], arguments.stop_s)
         until(lambda: test.fleet.fed() >= arguments.tasks, "all tasks", test.fleet.tick,
-              10 * PATIENCE_S)
+              patience_s=10 * PATIENCE_S)
         counts = test.fleet.verdict()
         print(json.dumps({"restarts": arguments.rounds * len(test.nodes),
                           "seconds": round(time.monotonic() - begun), **counts}))

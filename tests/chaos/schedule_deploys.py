@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Three schedulers through rolling deploys that edit, add, remove and roll back named entries.
 
-Usage: schedule_deploys.py TASKWIRE BROKER_SH [DEPLOYS]
+Usage: schedule_deploys.py [DEPLOYS]
 
 A deploy restarts or reloads one scheduler after the other. The ledger is the work queue, which pika reads at the end.
 No job may run twice for one time, and each must have the runs that the releases before and after a deploy agree on.
@@ -9,7 +9,6 @@ No job may run twice for one time, and each must have the runs that the releases
 import collections
 import contextlib
 import math
-import os
 import pathlib
 import signal
 import sys
@@ -18,7 +17,10 @@ import time
 
 import pika
 
-from chaos_support import Broker, Process, count_of, seeded, until
+from chaos_support import count_of, seeded, until
+from harness.broker import own_broker
+from harness.paths import TASKWIRE
+from harness.process import Process
 from schedules import QUEUE, seconds_of
 
 Entry = collections.namedtuple("Entry", "period version is_named", defaults=(1, 0, True))
@@ -31,10 +33,10 @@ def release_of(number):
 
 
 class Machine:
-    def __init__(self, taskwire, url, folder, cleanup):
+    def __init__(self, url, folder, cleanup):
         self.folder, self.cleanup, self.process = tempfile.mkdtemp(dir=folder), cleanup, None
         self.file = pathlib.Path(self.folder, "schedule")
-        self.command = [taskwire, "schedule", "--url", url, "--create", "--file", str(self.file)]
+        self.command = [TASKWIRE, "schedule", "--url", url, "--create", "--file", str(self.file)]
 
     def deploy(self, release, reloads):
         self.file.write_text("".join(
@@ -47,7 +49,7 @@ class Machine:
             self.stop()
             self.process = Process(self.folder, "scheduler", self.command)
             self.cleanup.callback(self.process.close)
-        until(lambda: self.load_count() > loads, "the new entries", lambda: time.sleep(0.05), 60)
+        until(lambda: self.load_count() > loads, "the new entries", lambda: time.sleep(0.05), patience_s=60)
 
     def load_count(self):
         return self.process.said().count("the next run is at")
@@ -63,7 +65,7 @@ def await_run(machines):
     now = time.time()
     until(lambda: any(seconds_of(rest[:20]) > now
                       for each in machines for rest in each.process.said().split("the run of ")[1:]),
-          "a run", lambda: time.sleep(0.1), 60)
+          "a run", lambda: time.sleep(0.1), patience_s=60)
 
 
 def shared_runs(old, new, since):
@@ -71,12 +73,11 @@ def shared_runs(old, new, since):
             for job in old.keys() & new.keys() if second % math.lcm(old[job].period, new[job].period) == 0}
 
 
-def main(cleanup, taskwire, broker_sh, *more):
+def main(cleanup, *more):
     count, (_, rng) = count_of(more, 6, 100), seeded()
     folder = cleanup.enter_context(tempfile.TemporaryDirectory())
-    broker = Broker(broker_sh, os.path.join(folder, "node"))
-    cleanup.callback(broker.do, "stop")
-    machines = [Machine(taskwire, broker.url, folder, cleanup) for _ in range(3)]
+    broker = cleanup.enter_context(own_broker())
+    machines = [Machine(broker.url, folder, cleanup) for _ in range(3)]
     for each in machines:
         each.deploy(release_of(0), reloads=False)
     await_run(machines)

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Three schedulers with a run every second, while they and the broker fail.
 
-Usage: schedules.py TASKWIRE BROKER_SH calm|faults|cluster [RUNS]
+Usage: schedules.py [faults|calm|cluster [RUNS]]
 
 The ledger is the work queue, which pika reads at the end. It must have every run, and a repeat must have the same id.
 `calm` has no faults and allows no repeat. `faults` kills and suspends schedulers, and restarts and kills the broker.
@@ -11,7 +11,6 @@ import collections
 import contextlib
 import datetime
 import json
-import os
 import signal
 import statistics
 import sys
@@ -20,8 +19,11 @@ import time
 
 import pika
 
-from chaos_support import Broker, Process, count_of, seeded, until
+from chaos_support import count_of, seeded, until
 from cluster import CONF, ERL
+from harness.broker import own_cluster
+from harness.paths import TASKWIRE
+from harness.process import Process
 
 QUEUE = "ticks"
 LEADER = f"""{{ok, Q}} = rabbit_amqqueue:lookup(rabbit_misc:r(<<"/">>, queue, <<"{QUEUE}.schedule">>)),
@@ -33,8 +35,8 @@ def seconds_of(text):
 
 
 class Schedulers:
-    def __init__(self, taskwire, folder, nodes, cleanup):
-        self.taskwire, self.folder, self.cleanup = taskwire, folder, cleanup
+    def __init__(self, folder, nodes, cleanup):
+        self.folder, self.cleanup = folder, cleanup
         self.urls = [each.url for each in nodes]
         self.started = []
         self.faults = collections.Counter()
@@ -43,7 +45,7 @@ class Schedulers:
     def start(self, index):
         urls = ",".join(self.urls[index:] + self.urls[:index])
         process = Process(self.folder, "scheduler", [
-            self.taskwire, "schedule", "--url", urls, "--heartbeat", "3s", "--catch-up", "all", "--create",
+            TASKWIRE, "schedule", "--url", urls, "--heartbeat", "3s", "--catch-up", "all", "--create",
             "--log-format", "json", "@every 1s", QUEUE])
         self.cleanup.callback(process.close)
         self.started.append(process)
@@ -57,7 +59,7 @@ class Schedulers:
                 if each["event"] == "published"}
 
     def await_run(self, not_before):
-        until(lambda: max(self.confirmed(), default=0) >= not_before, "a run", lambda: time.sleep(0.5), 180)
+        until(lambda: max(self.confirmed(), default=0) >= not_before, "a run", lambda: time.sleep(0.5), patience_s=180)
         for each in self.running:
             assert each.popen.poll() is None, "a scheduler has exited"
 
@@ -109,14 +111,11 @@ def broker_faults(mode, nodes):
     return {"calm": [], "faults": [restart, kill], "cluster": [lose_leader]}[mode]
 
 
-def main(cleanup, taskwire, broker_sh, mode, *more):
+def main(cleanup, mode="faults", *more):
     count, (_, rng) = count_of(more, 30, 1000), seeded()
     folder = cleanup.enter_context(tempfile.TemporaryDirectory())
-    nodes = []
-    for index in range(3 if mode == "cluster" else 1):
-        nodes.append(Broker(broker_sh, os.path.join(folder, f"node{index}"), *nodes[:1], conf=CONF, erl=ERL))
-        cleanup.callback(nodes[-1].do, "stop")
-    schedulers = Schedulers(taskwire, folder, nodes, cleanup)
+    nodes = cleanup.enter_context(own_cluster(3 if mode == "cluster" else 1, conf=CONF, erl=ERL))
+    schedulers = Schedulers(folder, nodes, cleanup)
     try:
         schedulers.await_run(time.time())
         stages = [*broker_faults(mode, nodes), lambda: None]

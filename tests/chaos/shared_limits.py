@@ -2,23 +2,22 @@
 """Workers under shared limits, judged from a ledger that their commands write. It prints the share
 of each limit that was used, but asserts only what holds on a loaded machine, too.
 
-Usage: shared_limits.py TASKWIRE BROKER_SH PART...
-A part is jobs, faults, rates, burst, waiting or cluster; cluster must come last.
+Usage: shared_limits.py [PART...]
+A part is jobs, faults (the default), rates, burst, waiting or cluster; cluster must come last.
 """
 import contextlib
-import os
 import subprocess
 import sys
 import tempfile
 import time
 import uuid
 
-from chaos_support import LONG, Broker, until
+from chaos_support import until
+from harness.broker import own_broker, own_cluster
+from harness.long_form import LONG
+from harness.paths import TASKWIRE
+from run_ledger import RunLedger
 
-sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "tools", "support"))
-from run_ledger import RunLedger  # noqa: E402
-
-TASKWIRE, BROKER_SH = sys.argv[1:3]
 MEASURED_S = 30
 
 
@@ -59,7 +58,7 @@ class Group:
         def tick():
             assert all(each.poll() is None for each in self.workers.values()), "a worker has exited"
             time.sleep(0.5)
-        until(lambda: self.ledger.starts()[-1] > moment, f"a start under {self.name}", tick, 180)
+        until(lambda: self.ledger.starts()[-1] > moment, f"a start under {self.name}", tick, patience_s=180)
         return min(each for each in self.ledger.starts() if each > moment) - moment
 
     def judge_jobs(self, phase, begin):
@@ -152,11 +151,8 @@ def waiting(stack, node):
 
 def cluster(stack, node):
     """The node that dies has all workers, and the leaders of all queues."""
-    urls = [node.url]
-    for name in ("second", "third"):
-        other = Broker(BROKER_SH, f"{node.folder}-{name}", node)
-        stack.callback(other.do, "stop")
-        urls.append(other.url)
+    others = stack.enter_context(own_cluster(2, peer=node))
+    urls = [each.url for each in (node, *others)]
     groups = job_groups(stack, urls)
     outlasting = Group(stack, urls, "--shared-jobs", 1, 3600)
     begin = time.time()
@@ -169,14 +165,10 @@ def cluster(stack, node):
 
 def main():
     parts = {each.__name__: each for each in (jobs, faults, rates, burst, waiting, cluster)}
-    with tempfile.TemporaryDirectory() as folder:
-        node = Broker(BROKER_SH, os.path.join(folder, "broker"))
-        try:
-            for name in sys.argv[3:]:
-                with contextlib.ExitStack() as stack:
-                    parts[name](stack, node)
-        finally:
-            node.do("stop")
+    with own_broker() as node:
+        for name in sys.argv[1:] or ["faults"]:
+            with contextlib.ExitStack() as stack:
+                parts[name](stack, node)
 
 
 if __name__ == "__main__":

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """No stop of a worker costs a task, whether it is asked to end or killed.
 
-Usage: stops.py WORKER BROKER_SH BROKER_DIR [--in-order N] [--killed N] [--tasks N]
+Usage: stops.py [--in-order N] [--killed N] [--tasks N]
 
 Workers with four busy slots are stopped, so often by SIGKILL and so often in order, in turn. Their
 queue was declared by somebody else, as a quorum queue with the default limits: from RabbitMQ 4.0 on
@@ -23,11 +23,11 @@ import uuid
 
 import pika
 
-from chaos_support import LONG
-
-sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "tools", "support"))
-import signals  # noqa: E402
-from worker_support import PATIENCE_S, Gate, until  # noqa: E402
+import signals
+from harness.broker import shared_broker
+from harness.long_form import LONG
+from harness.paths import WORKER
+from worker_support import PATIENCE_S, Gate, until
 
 SLOTS = 4
 LAST_CHANCE = 2  # lost runs: then a task runs alone
@@ -35,9 +35,7 @@ LAST_CHANCE = 2  # lost runs: then a task runs alone
 
 class Stops:
     def __init__(self, arguments, folder):
-        self.worker, self.folder = arguments.worker, folder
-        self.url = subprocess.run([arguments.broker_sh, "url", arguments.broker_dir], check=True,
-                                  stdout=subprocess.PIPE, text=True).stdout.strip()
+        self.url, self.folder = shared_broker.url, folder
         self.channel = pika.BlockingConnection(pika.URLParameters(self.url)).channel()
         self.queue = "stops-" + uuid.uuid4().hex[:12]
         self.channel.queue_declare(self.queue, durable=True, arguments={"x-queue-type": "quorum"})
@@ -50,7 +48,7 @@ class Stops:
     def start(self, command, *options):
         """It dies with this script."""
         return subprocess.Popen(
-            ["setpriv", "--pdeathsig", "KILL", self.worker, "--url", self.url, "-j", str(SLOTS),
+            ["setpriv", "--pdeathsig", "KILL", WORKER, "--url", self.url, "-j", str(SLOTS),
              *options, self.queue, "--shell", command],
             stdin=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True)
 
@@ -104,9 +102,6 @@ class Stops:
 
 def main():
     parser = argparse.ArgumentParser(usage=__doc__)
-    parser.add_argument("worker")
-    parser.add_argument("broker_sh")
-    parser.add_argument("broker_dir")
     parser.add_argument("--in-order", type=int, default=100 if LONG else 21)
     parser.add_argument("--killed", type=int, default=100 if LONG else 2)
     parser.add_argument("--tasks", type=int, default=200 if LONG else 4)

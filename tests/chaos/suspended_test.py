@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """The client notices a silent broker within two heartbeat intervals, and uses it when it wakes up.
 
-Usage: suspended_test.py LOAD BROKER_SH [COUNT]
+Usage: suspended_test.py [COUNT]
 """
 import os
 import statistics
@@ -9,7 +9,10 @@ import sys
 import tempfile
 import time
 
-from chaos_support import Broker, Process, count_of, until
+from chaos_support import count_of, until
+from harness.broker import own_broker
+from harness.paths import LOAD
+from harness.process import Process
 
 COUNT_LONG, COUNT_SHORT = 30, 2
 HEARTBEAT_S = 2
@@ -20,9 +23,9 @@ SILENCE = "lost: the peer has been silent for two heartbeat intervals"
 class Pair:
     """A producer and a consumer of the library."""
 
-    def __init__(self, folder, load, url):
+    def __init__(self, folder, url):
         self.producer, self.consumer = (
-            Process(folder, mode, [load, mode, url, "suspended", str(HEARTBEAT_S)],
+            Process(folder, mode, [LOAD, mode, url, "suspended", str(HEARTBEAT_S)],
                     mode == "produce") for mode in ("produce", "consume"))
         self.fed, self.confirmed, self.done = 0, [], []
 
@@ -76,14 +79,12 @@ def words(times_s):
 
 
 def main():
-    load, script, *more = sys.argv[1:]
-    count = count_of(more, COUNT_SHORT, COUNT_LONG)
-    with tempfile.TemporaryDirectory() as folder:
-        broker = Broker(script, os.path.join(folder, "broker"))
+    count = count_of(sys.argv[1:], COUNT_SHORT, COUNT_LONG)
+    with tempfile.TemporaryDirectory() as folder, own_broker() as broker:
         pair = None
         try:
             broker.declare("suspended", "classic")
-            pair = Pair(folder, load, broker.url)
+            pair = Pair(folder, broker.url)
             pair.feed()
             pair.await_last()
             figures = [suspend(broker, pair, number + 1, number % 2 == 1) for number in range(count)]
@@ -103,7 +104,6 @@ def main():
         finally:
             if pair:
                 pair.close()
-            broker.do("stop")
 
 
 if __name__ == "__main__":

@@ -16,7 +16,10 @@ import sys
 import tempfile
 import time
 
-from chaos_support import Broker, PATIENCE_S, Process, Tail, figures, meanwhile, until
+sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "support"))
+from chaos_support import PATIENCE_S, meanwhile, until  # noqa: E402
+from harness.broker import Broker, own_broker  # noqa: E402
+from harness.process import Process, Tail, figures  # noqa: E402
 
 QUEUE = "upgrade"
 WORKER_COUNT = 2
@@ -140,7 +143,7 @@ class Upgrade:
         for each in (plain, waiting):
             each.popen.stdin.close()
         self.finish(plain)
-        until(self.ledger.is_complete, "the tasks of a round", self.check_workers, ROUND_PATIENCE_S)
+        until(self.ledger.is_complete, "the tasks of a round", self.check_workers, patience_s=ROUND_PATIENCE_S)
         assert self.finish(waiting) == awaited, "the results differ from the tasks"
 
     def check_workers(self):
@@ -191,9 +194,8 @@ def main():
     options = parser.parse_args()
     if options.tasks < 1000:
         parser.error("--tasks must be at least 1000")
-    with tempfile.TemporaryDirectory() as folder, contextlib.ExitStack() as cleanup:
-        broker = Broker(options.broker_sh, os.path.join(folder, "broker"))
-        cleanup.callback(broker.do, "stop")
+    Broker.script = options.broker_sh
+    with tempfile.TemporaryDirectory() as folder, own_broker() as broker, contextlib.ExitStack() as cleanup:
         with broker.described_on_failure():
             Upgrade([*options.earlier, options.newest], broker, folder, cleanup).run(options.tasks)
 

@@ -4,11 +4,14 @@ import dataclasses
 import os
 import re
 import signal
+import sys
 import typing
 
 from admin import binary
 from network import Host
-from run import BROKER_SH, Broker, stop_broker
+
+sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "support"))
+from harness.broker import own_cluster  # noqa: E402
 
 CONF = "cluster_partition_handling = autoheal"  # for Mnesia; Khepri needs no strategy
 # Erlang: how many running nodes each node sees.
@@ -16,13 +19,11 @@ VIEWS = "[(catch length(rpc:call(Node, rabbit_nodes, all_running, [], 5000))) ||
 
 
 class Cluster:
-    def __init__(self, folder, cleanup):
-        self.hosts, self.nodes = [Host(number, cleanup) for number in (1, 2, 3)], []
-        for host in self.hosts:
-            home = str(folder / host.address)
-            cleanup.callback(stop_broker, BROKER_SH, home)
-            self.nodes.append(Broker(BROKER_SH, home, *self.nodes[:1], conf=CONF, host=host))
-            cleanup.callback(self.kill, self.nodes[-1])  # a frozen or lone node would not stop in good order
+    def __init__(self, cleanup):
+        self.hosts = [Host(number, cleanup) for number in (1, 2, 3)]
+        self.nodes = cleanup.enter_context(own_cluster(hosts=self.hosts, conf=CONF))
+        for node in self.nodes:
+            cleanup.callback(self.kill, node)  # a frozen or lone node would not stop in good order
         self.victim, self.victim_host, self.witness = self.nodes[0], self.hosts[0], self.nodes[2]
 
     @staticmethod

@@ -20,12 +20,10 @@ from sites import LIMITED_SITES, SITES
 from trial import Trial
 
 HERE = pathlib.Path(__file__).resolve().parent
-sys.path.append(str(HERE.parent / "chaos"))
-from chaos_support import Broker  # noqa: E402
+sys.path.append(str(HERE.parent / "support"))
+from harness.broker import own_broker  # noqa: E402
 
 JOB_NAMES, SITE_NAMES = [each.name for each in JOBS], [each.name for each in SITES + LIMITED_SITES]
-STOP_SIGNALS = (signal.SIGINT, signal.SIGTERM)
-BROKER_SH = HERE.parent / "support" / "broker.sh"
 NAME = os.path.basename(sys.argv[0])
 
 
@@ -62,20 +60,11 @@ def version_of(program):
     return tuple(map(int, version.groups()))
 
 
-def stop_broker(script, home):
-    """Defers Ctrl-C, because an interrupted stop leaves daemons running."""
-    signal.pthread_sigmask(signal.SIG_BLOCK, STOP_SIGNALS)
-    subprocess.run([script, "stop", home], start_new_session=True)
-    signal.pthread_sigmask(signal.SIG_UNBLOCK, STOP_SIGNALS)
-
-
-def start_sites(sites, folder, cleanup):
+def start_sites(sites, cleanup):
     """Returns the administrator of each site."""
     brokers = {}
     for conf in dict.fromkeys(site.conf for site in sites):
-        home = str(folder / f"broker-{len(brokers)}")
-        cleanup.callback(stop_broker, BROKER_SH, home)
-        brokers[conf] = Broker(BROKER_SH, home, conf=conf)
+        brokers[conf] = cleanup.enter_context(own_broker(conf=conf))
     return [Admin(brokers[site.conf], site) for site in sites]
 
 
@@ -92,8 +81,9 @@ def run_jobs(program, version, folder, options, known):
     """Prints the table of jobs and sites, and returns the findings of each trial."""
     jobs = [each for each in JOBS if each.name in (options.job or JOB_NAMES)]
     sites = [each for each in SITES + LIMITED_SITES if each.name in options.site] if options.site else SITES
+    folder.mkdir()
     with contextlib.ExitStack() as cleanup:
-        admins = start_sites(sites, folder, cleanup)
+        admins = start_sites(sites, cleanup)
         print("== taskwire {}.{}.{} on RabbitMQ {}.{}: {}".format(*version, *admins[0].version, program), flush=True)
         trials = [Trial(program, job, site, admin, folder / f"{job.name}@{site.name}")
                   for job in jobs if job.since <= version

@@ -45,7 +45,7 @@ def run_jobs(program, earlier, fault, options):
         sys.exit(SKIPPED)
     with contextlib.ExitStack() as cleanup:
         folder = pathlib.Path(cleanup.enter_context(tempfile.TemporaryDirectory()))
-        cluster = Cluster(folder, cleanup)
+        cluster = Cluster(cleanup)
         site = Site(fault.name, messages=NODE_LOSS)
         admin = Admin(cluster.witness, site)
         print("== {} on RabbitMQ {}.{}".format(fault.name, *admin.version), flush=True)

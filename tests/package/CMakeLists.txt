@@ -22,7 +22,7 @@ foreach(way IN ITEMS installed fetched)
 endforeach()
 
 taskwire_add_test(package-site extra GROUP release
-    COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/site_test.py ${CMAKE_BINARY_DIR})
+    COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/site_test.py)
 
 if(TASKWIRE_SANITIZE OR TASKWIRE_SHARED_FMT OR NOT TASKWIRE_BUILD_TOOLS)
     return() # these builds have no static program
@@ -36,7 +36,7 @@ foreach(suite IN ITEMS bookworm trixie)
 endforeach()
 foreach(part IN ITEMS debian install static)
     taskwire_add_test(package-${part} extra GROUP release BROKER
-        COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/${part}_test.py ${CMAKE_BINARY_DIR}
+        COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/${part}_test.py
         PROGRAMS static taskwire_testing
         PROPERTIES TIMEOUT 900)
     set_property(TEST package-${part} APPEND PROPERTY FIXTURES_REQUIRED bare-roots)

@@ -1,13 +1,12 @@
 """The Debian packages: lintian judges them, and bare systems install, use and remove them."""
-import os
 import re
 import shutil
 import time
 import unittest
 
-from package_support import BUILD, SOURCE, PackageCase, inside, run
-
-LONG = os.environ.get("TASKWIRE_TEST_LONG") == "1"
+from harness.long_form import LONG
+from harness.paths import BUILD, SOURCE
+from package_support import PackageCase, inside, run
 
 
 class Debian(PackageCase):

@@ -4,7 +4,8 @@ import re
 import shutil
 import unittest
 
-from package_support import BUILD, SOURCE, PackageCase, run
+from harness.paths import BUILD, SOURCE
+from package_support import PackageCase, run
 
 
 class Install(PackageCase):

@@ -1,14 +1,13 @@
-"""What the tests of the packages share. Their first argument is the build folder."""
+"""What the tests of the packages share."""
 import os
 import pathlib
 import subprocess
-import sys
 import tempfile
 import unittest
 import uuid
 
-SOURCE = pathlib.Path(__file__).resolve().parents[2]
-BUILD = pathlib.Path(sys.argv.pop(1)).resolve()
+from harness.broker import shared_broker
+from harness.paths import BUILD
 
 
 def run(*command, expect=0, **options):
@@ -20,10 +19,6 @@ def run(*command, expect=0, **options):
     return done.stdout
 
 
-def broker(what):
-    return run(SOURCE / "tests/support/broker.sh", what, BUILD / "broker").strip()
-
-
 def inside(root, user="0:0"):
     """What stands before a command that runs in a root, as PID 1. Nothing is mounted there."""
     return ["unshare", "--pid", "--kill-child", "chroot", f"--userspec={user}", root]
@@ -33,7 +28,7 @@ class PackageCase(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         cls.folder = pathlib.Path(cls.enterClassContext(tempfile.TemporaryDirectory(dir=BUILD)))
-        os.environ.update(AMQP_URL=broker("url"), LC_ALL="C.UTF-8", DEBIAN_FRONTEND="noninteractive",
+        os.environ.update(AMQP_URL=shared_broker.url, LC_ALL="C.UTF-8", DEBIAN_FRONTEND="noninteractive",
                           TASKWIRE_QUEUE_TYPE="classic")
         for name in ("SSL_CERT_FILE", "SSL_CERT_DIR"):
             os.environ.pop(name, None)

@@ -7,7 +7,8 @@ import tempfile
 import unittest
 import urllib.parse
 
-from package_support import BUILD, SOURCE, run
+from harness.paths import BUILD, SOURCE
+from package_support import run
 
 
 class Page(html.parser.HTMLParser):

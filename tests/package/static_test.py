@@ -7,7 +7,9 @@ import signal
 import subprocess
 import unittest
 
-from package_support import BUILD, SOURCE, PackageCase, broker, inside, run
+from harness.broker import shared_broker
+from harness.paths import BUILD, SOURCE
+from package_support import PackageCase, inside, run
 
 BIN = "/usr/local/bin/"
 
@@ -50,7 +52,7 @@ class Static(PackageCase):
         run(SOURCE / "tools/packaging/tarball.sh", BUILD, "here", cls.folder)
         run("tar", "-xf", *cls.folder.glob("*.tar.gz"), "-C", cls.folder, "--strip-components=1")
         cls.authority = (BUILD / "certificates/ca.pem").read_text()
-        cls.tls_url = broker("tls-url").split("?")[0]
+        cls.tls_url = shared_broker.do("tls-url").split("?")[0]
 
     def build_image(self, target):
         """Carries out the Containerfile as an engine would; returns the root and its settings."""
@@ -122,7 +124,7 @@ class Static(PackageCase):
     def test_openssl_cnf_loads_no_shared_object_but_its_tls_settings_apply(self):
         conf = self.folder / "openssl.cnf"
         conf.write_text(OPENSSL_CONF)
-        how = {"env": {**os.environ, "OPENSSL_CONF": conf, "AMQP_URL": broker("tls-url")}}
+        how = {"env": {**os.environ, "OPENSSL_CONF": conf, "AMQP_URL": shared_broker.do("tls-url").strip()}}
         produce = [self.folder / "bin/taskwire-producer", "--create", self.queue, "task"]
         run(*produce, **how)
         maps = run(self.folder / "bin/taskwire-worker", "--once", self.queue, "--shell", "cat /proc/$PPID/maps", **how)

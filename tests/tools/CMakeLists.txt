@@ -1,4 +1,4 @@
-if(NOT TARGET taskwire_tools_cli)
+if(NOT TARGET taskwire-cli)
     return() # the tools are not built
 endif()
 
@@ -13,36 +13,26 @@ foreach(subcommand IN ITEMS producer worker status top wait peek move cancel pur
 endforeach()
 
 set(here ${CMAKE_CURRENT_SOURCE_DIR})
-set(suite_environment PYTHONPATH=${here}/support TASKWIRE_SANITIZE=${TASKWIRE_SANITIZE})
-set(usual_arguments ${producer} ${worker} ${broker_sh})
 
 # Registers .../FOLDER/NAME_test.py as tools.FOLDER-NAME, with the options of taskwire_add_test.
-function(add_suite path tier) # [OPTION...] [ARGUMENTS WORD...]
-    cmake_parse_arguments(PARSE_ARGV 2 suite "" "" ARGUMENTS)
-    if(NOT suite_ARGUMENTS)
-        set(suite_ARGUMENTS ${usual_arguments})
-        if(BROKER IN_LIST ARGN)
-            list(APPEND suite_ARGUMENTS ${broker_dir})
-        endif()
-    endif()
+function(add_suite path tier) # [OPTION...]
     string(REGEX REPLACE "^(.*/)?(.+)/(.+)$" "tools.\\2-\\3" name ${path})
-    taskwire_add_test(${name} ${tier} ${suite_UNPARSED_ARGUMENTS}
-        COMMAND ${python} ${here}/${path}_test.py ${suite_ARGUMENTS}
-        ENVIRONMENT ${suite_environment})
+    taskwire_add_test(${name} ${tier} ${ARGN}
+        COMMAND ${python} ${here}/${path}_test.py PROGRAMS taskwire-cli)
 endfunction()
 
 set(slow_outages OWN_BROKER EVERY_VERSION_IF_LONG PROPERTIES TIMEOUT 1500)
 
-add_suite(main/subcommands_and_help fast ARGUMENTS ${taskwire})
+add_suite(main/subcommands_and_help fast)
 
 add_suite(commands/beside_live_workers extra BROKER EVERY_VERSION)
 if(TARGET taskwire_example_submit_tasks)
     add_suite(commands/library_interop extra BROKER EVERY_VERSION
-        ARGUMENTS $<TARGET_FILE:taskwire_example_submit_tasks> ${usual_arguments} ${broker_dir})
+        PROGRAMS taskwire_example_submit_tasks)
 endif()
 add_suite(commands/result_faults extra BROKER EVERY_VERSION)
 
-add_suite(commands/bench/modes_and_report extra BROKER ARGUMENTS ${bench} ${broker_sh})
+add_suite(commands/bench/modes_and_report extra BROKER)
 add_suite(commands/cancel/queued_and_running extra BROKER EVERY_VERSION)
 add_suite(commands/delete/queue_and_leftovers extra BROKER EVERY_VERSION)
 add_suite(commands/failed/list_retry_remove default BROKER EVERY_VERSION)
@@ -62,19 +52,17 @@ add_suite(commands/topology/policy_audit extra OWN_BROKER EVERY_VERSION)
 add_suite(commands/topology/several_queues extra BROKER EVERY_VERSION)
 add_suite(commands/wait/until_done extra BROKER EVERY_VERSION)
 
-add_suite(commands/producer/broker_faults extra OWN_BROKER EVERY_VERSION
-    ARGUMENTS ${producer} ${broker_sh})
-add_suite(commands/producer/dry_run_and_csv default ARGUMENTS ${taskwire})
+add_suite(commands/producer/broker_faults extra OWN_BROKER EVERY_VERSION)
+add_suite(commands/producer/dry_run_and_csv default)
 add_suite(commands/producer/jsonl_and_bindings default BROKER EVERY_VERSION)
 add_suite(commands/producer/lost_results extra BROKER EVERY_VERSION)
-add_suite(commands/producer/publishing default BROKER EVERY_VERSION MAIN_SUITE
-    ARGUMENTS ${producer} ${broker_sh})
+add_suite(commands/producer/publishing default BROKER EVERY_VERSION MAIN_SUITE)
 add_suite(commands/producer/results_in_node_outage extra ${slow_outages})
 add_suite(commands/producer/wait_for_results default BROKER EVERY_VERSION MAIN_SUITE)
 
 add_suite(commands/worker/background_services extra BROKER EVERY_VERSION)
-add_suite(commands/worker/broker_races default ARGUMENTS ${worker})
-add_suite(commands/worker/broker_upgrade default ARGUMENTS ${worker})
+add_suite(commands/worker/broker_races default)
+add_suite(commands/worker/broker_upgrade default)
 add_suite(commands/worker/child_processes default BROKER)
 add_suite(commands/worker/consumer_timeout extra ${slow_outages})
 add_suite(commands/worker/delays_and_priorities extra BROKER EVERY_VERSION)
@@ -85,8 +73,7 @@ add_suite(commands/worker/local_faults default BROKER EVERY_VERSION)
 add_suite(commands/worker/option_combinations extra BROKER EVERY_VERSION_IF_LONG)
 add_suite(commands/worker/output_modes_and_json_log extra BROKER)
 add_suite(commands/worker/queues_rate_and_batches default BROKER EVERY_VERSION_IF_LONG MAIN_SUITE)
-add_suite(commands/worker/reconnect extra OWN_BROKER EVERY_VERSION
-    ARGUMENTS ${usual_arguments} $<TARGET_FILE:taskwire_fault_proxy>)
+add_suite(commands/worker/reconnect extra OWN_BROKER EVERY_VERSION PROGRAMS taskwire_fault_proxy)
 add_suite(commands/worker/reply_and_then default BROKER EVERY_VERSION MAIN_SUITE)
 add_suite(commands/worker/retries default BROKER EVERY_VERSION)
 add_suite(commands/worker/running_tasks default BROKER EVERY_VERSION_IF_LONG MAIN_SUITE)
@@ -105,29 +92,27 @@ add_suite(queues/broker/hosted_policies extra OWN_BROKER EVERY_VERSION)
 add_suite(queues/broker/password_rotation extra BROKER EVERY_VERSION_IF_LONG)
 add_suite(queues/broker/permissions extra BROKER EVERY_VERSION)
 add_suite(queues/broker/server_settings extra BROKER EVERY_VERSION_IF_LONG)
-add_suite(queues/broker/tls default BROKER PROPERTIES RESOURCE_LOCK taskwire_client
-    ARGUMENTS ${usual_arguments} ${broker_dir} ${certificates_dir})
+add_suite(queues/broker/tls default BROKER PROPERTIES RESOURCE_LOCK taskwire_client)
 add_suite(queues/browse/task_selection extra BROKER EVERY_VERSION)
-add_suite(queues/management/http_client extra OWN_BROKER CERTIFICATES
-    ARGUMENTS ${usual_arguments} ${certificates_dir})
+add_suite(queues/management/http_client extra OWN_BROKER CERTIFICATES)
 add_suite(queues/management/queue_listing extra BROKER)
 add_suite(queues/stats/roll_call_on_lost_node extra ${slow_outages})
 
 add_suite(support/renumbering_proxy default BROKER)
 
 # The two classes of this file need different builds.
-set(hostile ${python} ${here}/queues/broker/hostile_servers_test.py ${producer} ${worker})
+set(hostile ${python} ${here}/queues/broker/hostile_servers_test.py)
 taskwire_add_test(tools.broker-hostile_servers extra COMMAND ${hostile} Hostile
-    ENVIRONMENT ${suite_environment} ${taskwire_asan_lean})
+    PROGRAMS taskwire-cli ENVIRONMENT ${taskwire_asan_lean})
 if(NOT TASKWIRE_SANITIZE AND CMAKE_BUILD_TYPE MATCHES "^Rel")
     taskwire_add_test(tools.broker-hostile_servers-flood extra GROUP release
-        COMMAND ${hostile} Flood ENVIRONMENT ${suite_environment})
+        COMMAND ${hostile} Flood PROGRAMS taskwire-cli)
 endif()
 
 taskwire_add_test(oracles-croniter extra
-    COMMAND ${python} ${PROJECT_SOURCE_DIR}/tests/tools/commands/schedule/croniter_test.py ${taskwire})
+    COMMAND ${python} ${here}/commands/schedule/croniter_test.py PROGRAMS taskwire-cli)
 
 # The README's demo, on the program that it builds.
 taskwire_add_test(tools.quickstart extra
-    COMMAND ${PROJECT_SOURCE_DIR}/tools/quickstart.sh --tools $<TARGET_FILE_DIR:taskwire-quickstart>
+    COMMAND ${PROJECT_SOURCE_DIR}/tools/quickstart.sh --tools $<TARGET_FILE_DIR:taskwire-cli>
     PROPERTIES ENVIRONMENT_MODIFICATION AMQP_URL=unset:)

@@ -31,9 +31,8 @@ taskwire_add_test(blocking.tls default BROKER
 if(TARGET taskwire_example_blocking_worker)
     taskwire_add_test(blocking.examples extra BROKER EVERY_VERSION
         COMMAND ${with_url} ${CMAKE_CURRENT_SOURCE_DIR}/examples_test.py
-            $<TARGET_FILE_DIR:taskwire_example_blocking_worker>
-        PROGRAMS taskwire_example_blocking_new_task taskwire_example_blocking_importer
-            taskwire_example_forward
+        PROGRAMS taskwire_example_blocking_worker taskwire_example_blocking_new_task
+            taskwire_example_blocking_importer taskwire_example_forward
         PROPERTIES RESOURCE_LOCK task_queue)
 endif()
 

@@ -1,21 +1,17 @@
 #!/usr/bin/python3
-"""The blocking examples on the broker of $AMQP_URL, with pika at the other end.
-
-Usage: examples_test.py PROGRAM_FOLDER
-"""
+"""The blocking examples on the broker of $AMQP_URL, with pika at the other end."""
 import os
-import pathlib
 import select
 import signal
 import subprocess
-import sys
 import unittest
 import uuid
 
 import pika
 
-PROGRAMS = pathlib.Path(sys.argv[1])
-LIB = pathlib.Path(__file__).resolve().parents[3] / "lib"
+from harness.paths import EXAMPLE_PROGRAMS, LIB
+
+PROGRAMS = EXAMPLE_PROGRAMS
 PATIENCE_S = 120
 
 
@@ -83,4 +79,4 @@ class Examples(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    unittest.main(argv=sys.argv[:1])
+    unittest.main()

@@ -10,7 +10,7 @@ if(TASKWIRE_EXTRA_TESTS)
     include(../../support/versions.cmake)
 endif()
 taskwire_add_test(broker-log extra BROKER EVERY_VERSION
-    COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/log_test.py ${broker_sh} ${broker_dir})
+    COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/log_test.py)
 
 # The client against a real broker.
 if(TARGET taskwire_client)
@@ -59,18 +59,17 @@ endif()
 if(TARGET taskwire_example_worker)
     taskwire_add_test(broker.examples extra BROKER
         COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/examples_test.py
-            $<TARGET_FILE_DIR:taskwire_example_worker> ${PROJECT_SOURCE_DIR}/lib ${broker_sh}
-        PROGRAMS taskwire_example_new_task taskwire_example_overview
+        PROGRAMS taskwire_example_worker taskwire_example_new_task taskwire_example_overview
         PROPERTIES RESOURCE_LOCK task_queue)
     # In one source, the small examples cost as much to compile as one of them.
     add_executable(small_examples small_examples.cpp)
     target_link_libraries(small_examples PRIVATE taskwire::client taskwire_build)
     taskwire_add_test(broker.small-examples extra BROKER EVERY_VERSION
         COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/small_examples_test.py
-            $<TARGET_FILE:small_examples> ${PROJECT_SOURCE_DIR}/lib/examples ${broker_sh})
+        PROGRAMS small_examples)
 endif()
 
 if(TASKWIRE_BUILD_TOOLS)
     taskwire_add_test(broker-survival extra OWN_BROKER EVERY_VERSION_IF_LONG
-        COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/survival_test.py ${producer} ${worker} ${broker_sh})
+        COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/survival_test.py PROGRAMS taskwire-cli)
 endif()

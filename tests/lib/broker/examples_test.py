@@ -1,29 +1,19 @@
 #!/usr/bin/env python3
-"""The example programs against a real broker: their output, and the outcome of their tasks.
-
-Usage: examples_test.py PROGRAM_FOLDER LIB_FOLDER BROKER_SH   (TASKWIRE_BROKER_DIR: the broker's)
-"""
+"""The example programs against a real broker: their output, and the outcome of their tasks."""
 import os
-import pathlib
 import queue
 import re
 import signal
 import subprocess
-import sys
 import threading
 import unittest
 
-PROGRAMS, LIB, BROKER_SH = (pathlib.Path(each) for each in sys.argv[1:4])
+from harness.broker import shared_broker
+from harness.paths import EXAMPLE_PROGRAMS, LIB
+
+PROGRAMS = EXAMPLE_PROGRAMS
 PATIENCE_S = 30
-
-
-def broker(*command):
-    folder = os.environ["TASKWIRE_BROKER_DIR"]
-    return subprocess.run([BROKER_SH, command[0], folder, *command[1:]], check=True,
-                          capture_output=True, text=True, timeout=60).stdout.strip()
-
-
-URL = broker("url")
+URL = shared_broker.url
 ENVIRONMENT = dict(os.environ, AMQP_URL=URL)
 
 
@@ -33,7 +23,7 @@ def new_task(*words):
 
 
 def queue_properties():
-    rows = broker("ctl", "-q", "list_queues", "name", "durable", "type").splitlines()
+    rows = shared_broker.do("ctl", "-q", "list_queues", "name", "durable", "type").splitlines()
     return [row.split("\t")[1:] for row in rows if row.startswith("task_queue\t")]
 
 
@@ -65,7 +55,7 @@ class Worker:
 
 class Examples(unittest.TestCase):
     def tearDown(self):
-        broker("ctl", "-q", "delete_queue", "task_queue")
+        shared_broker.do("ctl", "-q", "delete_queue", "task_queue")
 
     def assert_next_task(self, body):
         """A requeued task comes before a new one. A quorum queue's counts lag, so they prove less."""
@@ -112,4 +102,4 @@ class Overview(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    unittest.main(argv=sys.argv[:1])
+    unittest.main()

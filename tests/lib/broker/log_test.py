@@ -1,16 +1,13 @@
-"""The log of a broker from broker.sh has every line of a burst.
-
-Usage: log_test.py BROKER_SH BROKER_DIR
-"""
+"""The log of a broker from broker.sh has every line of a burst."""
 import pathlib
 import re
 import subprocess
-import sys
 import time
 import unittest
 import uuid
 
-BROKER_SH, BROKER_DIR = sys.argv[1:3]
+from harness.paths import BROKER_DIR, BROKER_SH
+
 PATIENCE_S = 60
 # By default, Erlang's logger writes 500 lines a second, drops lines while 200 wait, and discards
 # those that wait when they are 1,000. Each line has its own process, because a single one is slowed down.
@@ -30,4 +27,4 @@ class Log(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    unittest.main(argv=sys.argv[:1], verbosity=1)
+    unittest.main()

@@ -1,20 +1,20 @@
 #!/usr/bin/env python3
-"""The small example programs against a real broker, with pika and real proxies at the other end.
-
-Usage: small_examples_test.py PROGRAM EXAMPLES_FOLDER BROKER_SH   (TASKWIRE_BROKER_DIR: the broker's)
-"""
+"""The small example programs against a real broker, with pika and real proxies at the other end."""
+import functools
 import os
 import pathlib
 import socket
 import subprocess
-import sys
 import tempfile
-import time
 import unittest
 
 import pika
 
-PROGRAM, EXAMPLES, BROKER_SH = (pathlib.Path(each).resolve() for each in sys.argv[1:4])
+from harness.broker import shared_broker
+from harness.paths import BROKER_SH, LIB, SMALL_EXAMPLES
+from harness.waiting import until
+
+PROGRAM, EXAMPLES = SMALL_EXAMPLES, LIB / "examples"
 PATIENCE_S = 240
 
 
@@ -22,15 +22,8 @@ def broker(*command):
     return subprocess.check_output([BROKER_SH, *command], text=True, timeout=PATIENCE_S).strip()
 
 
-URL = broker("url", os.environ["TASKWIRE_BROKER_DIR"])
-
-
-def wait_until(holds):
-    deadline = time.monotonic() + PATIENCE_S
-    while not holds():
-        if time.monotonic() > deadline:
-            raise TimeoutError
-        time.sleep(0.02)
+URL = shared_broker.url
+wait_until = functools.partial(until, awaited="the condition", patience_s=PATIENCE_S)
 
 
 def listens(family, address):
@@ -180,4 +173,4 @@ class Dialling(Case):
 
 
 if __name__ == "__main__":
-    unittest.main(argv=sys.argv[:1] + sys.argv[4:])
+    unittest.main()

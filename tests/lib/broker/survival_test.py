@@ -1,37 +1,23 @@
 #!/usr/bin/env python3
 """Confirmed tasks survive a restarted broker, a killed broker, a killed worker and a slow one.
 
-Usage: survival_test.py PRODUCER WORKER BROKER_SH
 It has a broker of its own, because it stops and kills it.
 """
 import os
 import re
 import signal
 import subprocess
-import sys
-import tempfile
 import unittest
 
-PRODUCER, WORKER, BROKER = sys.argv[1:4]
+from harness.broker import own_broker
+from harness.paths import PRODUCER, WORKER
 
 
 class Survival(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.folder = tempfile.TemporaryDirectory()
-        cls.directory = os.path.join(cls.folder.name, "broker")
-        cls.broker("start")
-        cls.url = cls.broker("url").strip()
-
-    @classmethod
-    def tearDownClass(cls):
-        cls.broker("stop")
-        cls.folder.cleanup()
-
-    @classmethod
-    def broker(cls, command, *arguments):
-        return subprocess.run([BROKER, command, cls.directory, *arguments], check=True, timeout=300,
-                              stdout=subprocess.PIPE, text=True).stdout
+        node = cls.enterClassContext(own_broker())
+        cls.url, cls.broker = node.url, node.do
 
     def produce(self, queue, lines, *options):
         done = subprocess.run([PRODUCER, "--url", self.url, "--create", *options, queue],
@@ -102,4 +88,4 @@ class Survival(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    unittest.main(argv=[sys.argv[0]], verbosity=2)
+    unittest.main(verbosity=2)

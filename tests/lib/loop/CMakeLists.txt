@@ -32,5 +32,4 @@ target_link_libraries(checked_loop_qt PRIVATE PkgConfig::QT)
 target_compile_options(checked_loop_qt PRIVATE -fPIC)
 taskwire_add_test(loop.examples extra OWN_BROKER
     COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/examples_test.py
-        $<TARGET_FILE_DIR:checked_loop_hello> ${broker_sh}
-    PROGRAMS checked_loop_poll checked_loop_libuv checked_loop_qt)
+    PROGRAMS checked_loop_hello checked_loop_poll checked_loop_libuv checked_loop_qt)

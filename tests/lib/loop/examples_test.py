@@ -1,24 +1,21 @@
 #!/usr/bin/python3
-"""The loop examples on a broker of their own, with pika at the other end.
-
-Usage: examples_test.py PROGRAM_FOLDER BROKER_SH
-"""
+"""The loop examples on a broker of their own, with pika at the other end."""
 import concurrent.futures
 import contextlib
 import os
-import pathlib
 import select
 import subprocess
-import sys
-import tempfile
 import textwrap
 import time
 import unittest
 
 import pika
 
-PROGRAMS, BROKER_SH = pathlib.Path(sys.argv[1]), sys.argv[2]
-LIB = pathlib.Path(__file__).resolve().parents[3] / "lib"
+from harness.broker import own_broker
+from harness.paths import LIB, LOOP_PROGRAMS
+from harness.process import spawn
+
+PROGRAMS = LOOP_PROGRAMS
 PATIENCE_S = 180
 HEARTBEAT_S = 3
 # Far more than a pipe holds, so a relay's loop stalls whenever the test stops reading.
@@ -39,12 +36,11 @@ class Relay:
     def __init__(self, test, name):
         test.broker("ctl", "add_vhost", name)
         test.broker("ctl", "set_permissions", "-p", name, "guest", ".*", ".*", ".*")
-        self.name, self.url = name, test.broker("url") + name
+        self.name, self.url = name, test.node.url + name
         self.send(BODIES)
-        self.process = test.enterContext(subprocess.Popen(
-            [PROGRAMS / name], env={**os.environ, "AMQP_URL": f"{self.url}?heartbeat={HEARTBEAT_S}"},
-            stdout=subprocess.PIPE, stderr=subprocess.PIPE, bufsize=0))
-        test.addCleanup(self.process.kill)
+        self.process = spawn(
+            test, [PROGRAMS / name], env={**os.environ, "AMQP_URL": f"{self.url}?heartbeat={HEARTBEAT_S}"},
+            stdout=subprocess.PIPE, stderr=subprocess.PIPE, bufsize=0)
 
     def send(self, bodies):
         with channel_at(self.url) as channel:
@@ -73,14 +69,9 @@ class Relay:
 
 class Examples(unittest.TestCase):
     @classmethod
-    def broker(cls, command, *words):
-        return subprocess.check_output([BROKER_SH, command, cls.folder, *words], text=True).strip()
-
-    @classmethod
     def setUpClass(cls):
-        cls.folder = cls.enterClassContext(tempfile.TemporaryDirectory())
-        cls.addClassCleanup(cls.broker, "stop")
-        cls.broker("start")
+        cls.node = cls.enterClassContext(own_broker())
+        cls.broker = cls.node.do
 
     def test_the_page_shows_the_examples_as_they_are(self):
         sources = [path.read_text() for path in (LIB / "examples").glob("loop_*")]
@@ -92,7 +83,7 @@ class Examples(unittest.TestCase):
 
     def test_the_first_example_gets_its_own_message(self):
         output = subprocess.check_output([PROGRAMS / "loop_hello"], text=True, timeout=PATIENCE_S,
-                                         env={**os.environ, "AMQP_URL": self.broker("url")})
+                                         env={**os.environ, "AMQP_URL": self.node.url})
         self.assertCountEqual(output.split(), ["confirmed", "hello"])
 
     def test_a_stalled_loop_and_a_restart_lose_nothing(self):
@@ -119,4 +110,4 @@ class Examples(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    unittest.main(argv=sys.argv[:1])
+    unittest.main()

@@ -5,6 +5,5 @@ if(NOT TARGET taskwire_tutorials)
 endif()
 taskwire_add_test(tutorials extra BROKER
     COMMAND ${with_url} ${python} ${CMAKE_CURRENT_SOURCE_DIR}/tutorials_test.py
-        $<TARGET_FILE_DIR:taskwire_example_send>
     PROGRAMS taskwire_tutorials
     PROPERTIES RESOURCE_LOCK task_queue)

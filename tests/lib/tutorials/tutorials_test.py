@@ -1,24 +1,22 @@
 """RabbitMQ's tutorials on the broker of $AMQP_URL: each program with pika at the other end, and their page.
 
-Usage: tutorials_test.py PROGRAM_FOLDER
-
 pika declares the queues and exchanges as the official tutorials do, so the broker refuses a program that differs.
 """
 import os
-import pathlib
 import re
 import select
 import shlex
 import signal
 import subprocess
-import sys
 import textwrap
 import unittest
 
 import pika
 
-PROGRAMS = pathlib.Path(sys.argv.pop(1))
-LIB = pathlib.Path(__file__).resolve().parents[3] / "lib"
+from harness.paths import EXAMPLE_PROGRAMS, LIB
+from harness.process import spawn
+
+PROGRAMS = EXAMPLE_PROGRAMS
 PAGE = (LIB / "docs/tutorials.md").read_text()
 PATIENCE_S = 60
 QUORUM = {"x-queue-type": "quorum"}
@@ -44,10 +42,7 @@ class Case(unittest.TestCase):
 
     def start(self, name, *arguments):
         """Unbuffered, so that select sees all output that is still unread."""
-        process = self.enterContext(subprocess.Popen([PROGRAMS / name, *arguments], stdout=subprocess.PIPE,
-                                                     stderr=subprocess.STDOUT, bufsize=0))
-        self.addCleanup(process.kill)
-        return process
+        return spawn(self, [PROGRAMS / name, *arguments], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, bufsize=0)
 
     def finish(self, process):
         """Returns the exit status and the rest of the output."""

@@ -60,12 +60,10 @@ def run_examples(toolchain: Toolchain) -> None:
     programs = toolchain.row.folder / "project"
     for name in EXAMPLES:
         toolchain.launcher(programs / name)
-    small_examples = toolchain.launcher(programs / "small_examples")
-    launchers, tests, lib = small_examples.parent, SOURCE / "tests", SOURCE / "lib"
-    toolchain.run(sys.executable, tests / "lib/blocking/examples_test.py", launchers)
-    toolchain.run(sys.executable, tests / "lib/broker/examples_test.py", launchers, lib, BROKER_SH)
-    toolchain.run(sys.executable, tests / "lib/broker/small_examples_test.py", small_examples,
-                  lib / "examples", BROKER_SH)
+    launchers = toolchain.launcher(programs / "small_examples").parent
+    toolchain.environment.update(PYTHONPATH=str(SUPPORT), TASKWIRE_EXAMPLES_DIR=str(launchers))
+    for name in ("blocking/examples", "broker/examples", "broker/small_examples"):
+        toolchain.run(sys.executable, SOURCE / f"tests/lib/{name}_test.py")
 
 
 def check(row: Row) -> str:

@@ -3,7 +3,6 @@
 
 The tasks record their attempts in a ledger file, and the tests check that file.
 
-Usage: beside_live_workers_test.py PRODUCER WORKER BROKER_SH BROKER_DIR
 $TASKWIRE_TEST_SEED is the first seed, and $TASKWIRE_TEST_RUNS the number of seeds. Each run has its
 own queues, so several of these programs can share a broker.
 """
@@ -20,6 +19,7 @@ import unittest
 
 import worker_support
 from admin_support import AdminCase
+from harness.process import spawn
 
 IS_LONG = os.environ.get("TASKWIRE_TEST_LONG") == "1"
 FIRST_SEED = int(os.environ.get("TASKWIRE_TEST_SEED") or (time.time() if IS_LONG else 1))
@@ -172,10 +172,8 @@ class Cancelling(SeededCase):
         return [line.split() for line in self.ledger.read_text().splitlines()]
 
     def start_cancel(self, selection):
-        process = subprocess.Popen(self.program("cancel", "-v", "-y", *WITHIN, self.queue, *selection),
-                                   stderr=subprocess.PIPE, text=True)
-        self.addCleanup(self.end, process)
-        return process
+        return spawn(self, self.program("cancel", "-v", "-y", *WITHIN, self.queue, *selection),
+                     stderr=subprocess.PIPE, text=True)
 
     def feed(self):
         endings = self.chance.choices(["good", "flaky", "slow"], [10, 2, 2], k=50)

@@ -1,29 +1,25 @@
 #!/usr/bin/env python3
-"""The library's example submit_tasks publishes the same tasks as the producer, and gets results from a worker.
-
-Usage: library_interop_test.py EXAMPLE PRODUCER WORKER BROKER_SH BROKER_DIR
-"""
+"""The library's example submit_tasks publishes the same tasks as the producer, and gets results from a worker."""
 import os
 import subprocess
-import sys
 import time
 import uuid
 
 import worker_support
 from admin_support import AdminCase
+from harness.paths import EXAMPLE_PROGRAMS
+from harness.process import spawn
 from worker_support import until
 
-EXAMPLE = sys.argv.pop(1)
+EXAMPLE = EXAMPLE_PROGRAMS / "submit_tasks"
 
 
 class Library(AdminCase):
     rungs_ms = (1000, 10_000, 60_000, 600_000)
 
     def launch(self, *command):
-        process = subprocess.Popen(command, env={**os.environ, "AMQP_URL": self.broker}, stdin=subprocess.DEVNULL,
-                                   stdout=subprocess.PIPE, stderr=subprocess.PIPE)
-        self.addCleanup(self.enterContext(process).kill)
-        return process
+        return spawn(self, command, env={**os.environ, "AMQP_URL": self.broker}, stdin=subprocess.DEVNULL,
+                     stdout=subprocess.PIPE, stderr=subprocess.PIPE)
 
     def take_comparable(self, queue):
         """Checks the values that differ from task to task, and returns the others."""

@@ -1,6 +1,5 @@
 # Other projects' clients and our tools, through a real broker.
 if(TARGET taskwire-cli)
     taskwire_add_test(interop-pika-amqp-tools default BROKER
-        COMMAND ${with_url} sh -c "exec \"$@\" \"$AMQP_URL\"" sh
-            ${python} ${CMAKE_CURRENT_SOURCE_DIR}/interop_test.py ${producer} ${worker})
+        COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/interop_test.py PROGRAMS taskwire-cli)
 endif()

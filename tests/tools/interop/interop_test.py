@@ -1,19 +1,20 @@
 #!/usr/bin/env python3
 """Real clients read our producer's messages, and our worker reads theirs.
 
-Usage: interop_test.py PRODUCER WORKER AMQP_URL
 The judges are python3-pika and amqp-tools (librabbitmq); neither shares code with us.
 """
 import json
 import subprocess
-import sys
 import time
 import unittest
 import uuid
 
 import pika
 
-PRODUCER, WORKER, URL = sys.argv[1:4]
+from harness.broker import shared_broker
+from harness.paths import PRODUCER, WORKER
+
+URL = shared_broker.url
 # librabbitmq reads a trailing slash as the vhost "".
 AMQP_TOOLS_URL = URL.rstrip("/") + "/%2f"
 
@@ -151,4 +152,4 @@ class Interop(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    unittest.main(argv=[sys.argv[0]], verbosity=2)
+    unittest.main(verbosity=2)

@@ -1,17 +1,14 @@
-"""The taskwire program: its subcommands, links such as taskwire-worker, usage errors, and -h and --help.
-
-Usage: subcommands_and_help_test.py TASKWIRE
-"""
+"""The taskwire program: its subcommands, links such as taskwire-worker, usage errors, and -h and --help."""
 import os
 import pathlib
 import re
 import shutil
 import subprocess
-import sys
 import tempfile
 import unittest
 
-TASKWIRE = pathlib.Path(sys.argv.pop(1)).resolve()
+from harness.paths import TASKWIRE
+
 SUBCOMMANDS = ["producer", "worker", "schedule", "status", "top", "wait", "peek", "move", "cancel", "purge",
                "delete", "pause", "resume", "failed", "topology", "check", "bench"]
 

@@ -3,16 +3,15 @@ if(NOT TARGET taskwire-manual)
     return()
 endif()
 taskwire_add_test(manual.pages extra
-    COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/pages_test.py $<TARGET_FILE:taskwire-manual>)
+    COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/pages_test.py PROGRAMS taskwire-manual)
 taskwire_add_test(manual.recipes extra BROKER
-    COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/recipes_test.py ${producer} ${worker} ${broker_dir})
-set(applications ${python} ${CMAKE_CURRENT_SOURCE_DIR}/applications_test.py ${producer} ${worker}
-    ${broker_dir})
-taskwire_add_test(manual.applications extra BROKER COMMAND ${applications} Python)
+    COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/recipes_test.py PROGRAMS taskwire-cli)
+set(applications ${python} ${CMAKE_CURRENT_SOURCE_DIR}/applications_test.py)
+taskwire_add_test(manual.applications extra BROKER
+    COMMAND ${applications} Python PROGRAMS taskwire-cli)
 taskwire_add_test(manual.applications-others extra GROUP release BROKER
-    COMMAND ${applications} Others)
+    COMMAND ${applications} Others PROGRAMS taskwire-cli)
 taskwire_add_test(manual.monitoring extra BROKER
-    COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/monitoring_test.py ${producer} ${worker}
-        ${broker_sh} ${broker_dir})
+    COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/monitoring_test.py PROGRAMS taskwire-cli)
 taskwire_add_test(manual.reference fast
-    COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/reference_test.py ${PROJECT_SOURCE_DIR})
+    COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/reference_test.py)

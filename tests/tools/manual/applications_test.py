@@ -1,7 +1,4 @@
-"""The programs of applications.md and the compiled handlers, run from their text.
-
-Usage: applications_test.py PRODUCER WORKER BROKER_DIR [CLASS]
-"""
+"""The programs of applications.md and the compiled handlers, run from their text."""
 import collections
 import email.utils
 import glob
@@ -17,7 +14,9 @@ import unittest
 
 import pika
 
-from recipes_test import SOURCE, PageCase, blocks, broker
+from harness.broker import shared_broker
+from harness.paths import SOURCE
+from recipes_test import PageCase, blocks
 
 
 class ApplicationCase(PageCase):
@@ -115,7 +114,7 @@ class Others(ApplicationCase):
         self.shell("sed s/mails/unserved/ submit.mjs >unserved.mjs && taskwire producer --create unserved")
         waiting = self.start("node", "unserved.mjs", "0", stderr=subprocess.PIPE)
         self.shell("taskwire worker --once unserved")  # this worker does not reply
-        broker("ctl", "close_all_connections", "-p", self.url.rpartition("/")[2], "test")
+        shared_broker.do("ctl", "close_all_connections", "-p", self.url.rpartition("/")[2], "test")
         self.assertIn("disconnected", waiting.communicate(timeout=60)[1])
         self.check_submitter("node submit.mjs")
         self.assertEqual(self.shell("! node submit.mjs 65 2>&1 >/dev/null"), "exit status 65\n")

@@ -1,14 +1,10 @@
-"""The dashboard and the alert rules, judged by promtool and by a Prometheus that scrapes a worker and a scheduler.
-
-Usage: monitoring_test.py PRODUCER WORKER BROKER_SH BROKER_DIR
-"""
+"""The dashboard and the alert rules, judged by promtool and by a Prometheus that scrapes a worker and a scheduler."""
 import collections
 import json
 import math
 import pathlib
 import re
 import subprocess
-import sys
 import tempfile
 import time
 import unittest
@@ -18,10 +14,10 @@ import urllib.request
 
 import yaml
 
-SOURCE = pathlib.Path(__file__).resolve().parents[3]
-sys.path.append(str(SOURCE / "tests/tools/support"))
-import worker_support  # noqa: E402
-from worker_support import PATIENCE_S, WorkerCase, until  # noqa: E402
+import worker_support
+from harness.paths import BROKER_SH, PRODUCER, SOURCE, TASKWIRE
+from harness.process import spawn
+from worker_support import PATIENCE_S, WorkerCase, until
 
 DOCS = SOURCE / "tools/docs"
 ALERTS = DOCS / "monitoring/alerts.yml"
@@ -52,7 +48,7 @@ INCIDENTS = [  # the only alert that fires after that hour, and the series that 
 
 
 def free_address():
-    return f"127.0.0.1:{int(subprocess.check_output([worker_support.BROKER_SH, 'free-port']))}"
+    return f"127.0.0.1:{int(subprocess.check_output([BROKER_SH, 'free-port']))}"
 
 
 def get(address, path):
@@ -105,7 +101,7 @@ class Counts(ScrapedCase):
         return re.findall(rf"no queue '({self.queue}\.(?:failed|retry)[^']*)'", self.broker_log())
 
     def test_a_new_worker_counts_earlier_failures(self):
-        subprocess.run([worker_support.PRODUCER, "-q", "--url", self.broker, "--create", self.queue, "65"], check=True)
+        subprocess.run([PRODUCER, "-q", "--url", self.broker, "--create", self.queue, "65"], check=True)
         self.work("--once", self.queue, "--shell", "exit $(cat)", expect=1)
         self.start_worker()
         self.until_counts(waiting=0, failed=1)
@@ -113,7 +109,7 @@ class Counts(ScrapedCase):
     def test_a_new_worker_counts_earlier_retries_and_delays_on_any_queue(self):
         self.given(b"1", b"1", b"65")
         self.work("--max-tasks", "3", "--retry", "1h", self.queue, "--shell", "exit $(cat)", expect=1)
-        subprocess.run([worker_support.PRODUCER, "-q", "--url", self.broker, "--delay", "20m", self.queue, "0"],
+        subprocess.run([PRODUCER, "-q", "--url", self.broker, "--delay", "20m", self.queue, "0"],
                        check=True)
         self.addCleanup(self.channel.queue_delete, self.rung(600_000))
         self.start_worker()
@@ -140,12 +136,12 @@ class Counts(ScrapedCase):
 
 class Queries(ScrapedCase):
     def spawn(self, *command):
-        self.addCleanup(self.end, subprocess.Popen(command, stdin=subprocess.DEVNULL, cwd=self.folder.name))
+        spawn(self, command, stdin=subprocess.DEVNULL, cwd=self.folder.name)
 
     def start_scheduler(self):
         self.scheduler_address = free_address()
         self.addCleanup(self.channel.queue_delete, f"{self.queue}.schedule")
-        self.spawn(pathlib.Path(worker_support.WORKER).absolute().with_name("taskwire"), "schedule", "-q",
+        self.spawn(TASKWIRE, "schedule", "-q",
                    "--url", self.broker, "--health", self.scheduler_address, "@every 1s", self.queue, "0")
         until(lambda: get(self.scheduler_address, "/ready"), "the scheduler")
 

@@ -1,19 +1,15 @@
-"""Manual pages and completions, judged by man and by the shells themselves.
-
-Usage: pages_test.py TASKWIRE_MANUAL
-"""
+"""Manual pages and completions, judged by man and by the shells themselves."""
 import os
 import pathlib
 import pty
 import re
 import select
 import subprocess
-import sys
 import tempfile
 import unittest
 
-GENERATOR = os.path.abspath(sys.argv.pop(1))
-TOOLS = pathlib.Path(__file__).resolve().parents[3] / "tools"
+from harness.paths import MANUAL_GENERATOR, TOOLS
+
 SHARE = TOOLS / "packaging/share"
 COMPLETED = {  # what is typed, and its last word after a tab
     "taskwire wor": "worker",
@@ -41,7 +37,7 @@ class Pages(unittest.TestCase):
         self.env = {**os.environ, "HOME": str(self.folder), "TERM": "vt100", "LC_ALL": "C.UTF-8", "MANWIDTH": "100"}
 
     def test_what_is_committed_is_what_the_tables_say(self):
-        subprocess.run([TOOLS / "packaging/generator/write.sh", GENERATOR, self.folder], check=True)
+        subprocess.run([TOOLS / "packaging/generator/write.sh", MANUAL_GENERATOR, self.folder], check=True)
         written = [each.relative_to(self.folder) for each in self.folder.rglob("*") if each.is_file()]
         self.assertEqual(len(written), 49)
         stale = [str(each) for each in written if (TOOLS / each).read_text() != (self.folder / each).read_text()]

@@ -1,13 +1,9 @@
-"""The examples of the README, the recipes, the tutorial and the handlers, run from their text in their own vhost.
-
-Usage: recipes_test.py PRODUCER WORKER BROKER_DIR
-"""
+"""The examples of the README, the recipes, the tutorial and the handlers, run from their text in their own vhost."""
 import concurrent.futures
 import os
 import pathlib
 import re
 import subprocess
-import sys
 import tempfile
 import unittest
 import uuid
@@ -16,8 +12,9 @@ import kubernetes.client
 import pika
 import yaml
 
-SOURCE = pathlib.Path(__file__).resolve().parents[3]
-_, WORKER, BROKER_DIR = (os.path.abspath(sys.argv.pop(1)) for _ in range(3))
+from harness.broker import shared_broker
+from harness.paths import SOURCE, WORKER
+
 FRAMES = [str(each) for each in range(30)]
 RENDER = """#!/bin/sh
 frame=$(cat)
@@ -32,10 +29,6 @@ esac
 def blocks(language, pages=("README.md", "tools/docs/recipes.md")):
     text = "".join((SOURCE / each).read_text() for each in pages)
     return re.findall(rf"^```{language}\n(.*?)^```", text, re.S | re.M)
-
-
-def broker(command, *arguments):
-    return subprocess.check_output([SOURCE / "tests/support/broker.sh", command, BROKER_DIR, *arguments], text=True)
 
 
 def as_model(value, kind):
@@ -54,10 +47,10 @@ class PageCase(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         vhost = uuid.uuid4().hex
-        broker("ctl", "add_vhost", vhost)
-        cls.addClassCleanup(broker, "ctl", "delete_vhost", vhost)
-        broker("ctl", "set_permissions", "-p", vhost, "guest", ".*", ".*", ".*")
-        cls.url = broker("url").strip() + vhost
+        shared_broker.do("ctl", "add_vhost", vhost)
+        cls.addClassCleanup(shared_broker.do, "ctl", "delete_vhost", vhost)
+        shared_broker.do("ctl", "set_permissions", "-p", vhost, "guest", ".*", ".*", ".*")
+        cls.url = shared_broker.url + vhost
 
     def setUp(self):
         self.home = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))

@@ -1,14 +1,10 @@
 """The reference pages have a table entry for each name that the sources in tools/ give a command or the broker,
-the README shows the tutorial's code, and texts for users avoid the project's private words.
-
-Usage: reference_test.py ROOT
-"""
-import pathlib
+the README shows the tutorial's code, and texts for users avoid the project's private words."""
 import re
-import sys
 import unittest
 
-TOOLS = pathlib.Path(sys.argv.pop(1)) / "tools"
+from harness.paths import TOOLS
+
 TASK_FORMAT = "../lib/taskwire/detail/task_format"
 
 

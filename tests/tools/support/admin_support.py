@@ -1,17 +1,15 @@
 """What the tests of the operating commands share."""
 import json
-import os
 import subprocess
 
-import worker_support
+from harness.paths import BROKER_DIR, BROKER_SH, TASKWIRE
 from scripted_broker import PUBLISH
 from worker_support import PATIENCE_S, Gate, WorkerCase, until
 
 
 class AdminCase(WorkerCase):
     def program(self, subcommand, *arguments):
-        taskwire = os.path.join(os.path.dirname(worker_support.WORKER), "taskwire")
-        return [taskwire, subcommand, "--url", self.broker, *arguments]
+        return [TASKWIRE, subcommand, "--url", self.broker, *arguments]
 
     def taskwire(self, *arguments, expect=0, **options):
         """Returns stdout and stderr."""
@@ -40,7 +38,7 @@ class AdminCase(WorkerCase):
         return gate
 
     def rabbitmqctl(self, *arguments):
-        done = subprocess.run([worker_support.BROKER_SH, "ctl", worker_support.BROKER_DIR, "-q", *arguments],
+        done = subprocess.run([BROKER_SH, "ctl", BROKER_DIR, "-q", *arguments],
                               check=True, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, text=True)
         return done.stdout
 

@@ -3,26 +3,20 @@ import subprocess
 
 import pika
 
-import worker_support
+from harness.paths import PRODUCER
+from harness.process import spawn
 from worker_support import Gate, OwnBrokerCase, until
-
-from chaos_support import Broker  # found by worker_support
 
 
 class HomeCase(OwnBrokerCase):
     """The queue is at home on a node that can be down; the programs use another one. Their pipes have
     no buffer, in which communicate() would miss what came with an earlier line."""
+    node_count = 3
 
     @classmethod
     def setUpClass(cls):
         super().setUpClass()
-        cls.second, cls.home = cls.join("second"), cls.join("home")
-
-    @classmethod
-    def join(cls, name):
-        node = Broker(worker_support.BROKER_SH, f"{cls.node.folder}-{name}", cls.node, erl=cls.erl)
-        cls.addClassCleanup(node.do, "stop")
-        return node
+        cls.second, cls.home = cls.peers
 
     def setUp(self):
         super().setUp()
@@ -39,10 +33,8 @@ class HomeCase(OwnBrokerCase):
               "a consumer")
 
     def produce(self, *arguments, url=None, queue=None):
-        process = subprocess.Popen([worker_support.PRODUCER, "--url", url or self.url, queue or self.queue, *arguments],
-                                   stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.PIPE, bufsize=0)
-        self.addCleanup(self.end, process)
-        return process
+        return spawn(self, [PRODUCER, "--url", url or self.url, queue or self.queue, *arguments],
+                     stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.PIPE, bufsize=0)
 
     def wait_through_an_outage_of_the_reply_queue(self, outage):
         """A reply queue is on the node that its producer has connected to first."""

@@ -1,7 +1,4 @@
-"""RenumberingProxy between pika and a real broker.
-
-Usage: renumbering_proxy_test.py PRODUCER WORKER BROKER_SH BROKER_DIR
-"""
+"""RenumberingProxy between pika and a real broker."""
 import pika
 
 import worker_support

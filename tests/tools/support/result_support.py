@@ -4,6 +4,7 @@ import re
 import subprocess
 
 from admin_support import AdminCase
+from harness.process import spawn
 
 UPPER = """import sys
 for line in sys.stdin:
@@ -28,9 +29,7 @@ class ResultCase(AdminCase):
     def start_producer(self, *arguments, **options):
         """Returns the process and the name of its reply queue."""
         options = {"stdin": subprocess.DEVNULL, "stdout": subprocess.PIPE, "stderr": subprocess.PIPE, **options}
-        process = subprocess.Popen(self.program("producer", "-v", "--wait", self.queue, *arguments), bufsize=0,
-                                   **options)
-        self.addCleanup(self.end, process)
+        process = spawn(self, self.program("producer", "-v", "--wait", self.queue, *arguments), bufsize=0, **options)
         return process, re.search("'(.*)'", self.hear(process, "replies go to"))[1]
 
     def wait(self, *arguments, **options):

@@ -1,7 +1,7 @@
 """What the tests of the worker's scheduling share."""
 import subprocess
 
-import worker_support
+from harness.paths import PRODUCER
 from worker_support import Gate, WorkerCase
 
 ECHO = ("--shell", 'read -r body; echo "$TASK_QUEUE $body $TASK_REDELIVERED"')
@@ -20,7 +20,7 @@ class SupplyCase(WorkerCase):
         self.addCleanup(self.gate.close)
 
     def fill(self, queue, bodies):
-        subprocess.run([worker_support.PRODUCER, "-q", "--url", self.broker, "--create", queue],
+        subprocess.run([PRODUCER, "-q", "--url", self.broker, "--create", queue],
                        input="".join(f"{each}\n" for each in bodies), text=True, check=True)
 
     def consumers(self, queue):

@@ -4,45 +4,22 @@ import pathlib
 import select
 import signal
 import subprocess
-import sys
 import tempfile
-import time
 import unittest
 import uuid
 
 import pika
 
 import signals
-
-sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "chaos"))
-from chaos_support import Broker  # noqa: E402
-
-PRODUCER, WORKER, URL, BROKER_SH = "", "", "", ""  # set by use()
-BROKER_DIR = ""  # set by main()
-PATIENCE_S = 60
-
-
-def use(producer, worker, url, broker_sh=""):
-    global PRODUCER, WORKER, URL, BROKER_SH
-    signals.heed()
-    PRODUCER, WORKER, URL, BROKER_SH = producer, worker, url, broker_sh
+from harness.broker import own_cluster, shared_broker
+from harness.paths import BROKER_DIR, WORKER
+from harness.process import end, spawn
+from harness.waiting import PATIENCE_S, until
 
 
 def main():
-    """Runs a file's tests; its arguments are PRODUCER WORKER BROKER_SH BROKER_DIR."""
-    global BROKER_DIR
-    producer, worker, broker_sh, BROKER_DIR = sys.argv[1:5]
-    use(producer, worker, subprocess.check_output([broker_sh, "url", BROKER_DIR], text=True).strip(), broker_sh)
-    unittest.main(argv=[sys.argv[0], *sys.argv[5:]], verbosity=2)
-
-
-def until(condition, what, patience_s=PATIENCE_S):
-    """Waits for a condition that sends no event, such as a count in the broker."""
-    deadline = time.monotonic() + patience_s
-    while not condition():
-        if time.monotonic() > deadline:
-            raise AssertionError(f"in vain waited for {what}")
-        time.sleep(0.02)
+    signals.heed()
+    unittest.main(verbosity=2)
 
 
 def children_of(process):
@@ -94,8 +71,8 @@ def lose_patience(_number, _frame):
 
 
 class ProcessCase(unittest.TestCase):
-    """Runs workers, and ends them with the test."""
-    url = None  # None: the shared broker
+    """Runs workers, and ends them with the test. A subclass sets `broker` to their URL."""
+    end = staticmethod(end)
 
     def setUp(self):
         signal.signal(signal.SIGALRM, lose_patience)
@@ -103,7 +80,6 @@ class ProcessCase(unittest.TestCase):
         self.addCleanup(signal.alarm, 0)
         self.folder = tempfile.TemporaryDirectory()
         self.addCleanup(self.folder.cleanup)
-        self.broker = self.url or URL
 
     def command(self, *arguments, url=None):
         return [WORKER, "--url", url or self.broker, *arguments]
@@ -119,14 +95,7 @@ class ProcessCase(unittest.TestCase):
     def start(self, *arguments, **options):
         options = {"stdin": subprocess.DEVNULL, "stdout": subprocess.PIPE,
                    "stderr": subprocess.PIPE, **options}
-        process = subprocess.Popen(self.command(*arguments), **options)
-        self.addCleanup(self.end, process)
-        return process
-
-    def end(self, process):
-        if process.poll() is None:
-            process.send_signal(signal.SIGKILL)
-            process.communicate()
+        return spawn(self, self.command(*arguments), **options)
 
     def hear(self, process, what):
         """Reads the worker's messages up to the one with `what`, and returns that."""
@@ -149,10 +118,12 @@ class ProcessCase(unittest.TestCase):
 
 class WorkerCase(ProcessCase):
     """With a queue of its own on a real broker."""
+    url = None  # None: the shared broker
     rungs_ms = ()  # the times of the rungs that a test may have created
 
     def setUp(self):
         super().setUp()
+        self.broker = self.url or shared_broker.url
         self.connection = pika.BlockingConnection(pika.URLParameters(self.broker))
         self.channel = self.connection.channel()
         self.version = version_of(self.connection)
@@ -162,7 +133,7 @@ class WorkerCase(ProcessCase):
 
     def drop_queues(self):
         if self.rungs_ms:
-            connection = pika.BlockingConnection(pika.URLParameters(URL))
+            connection = pika.BlockingConnection(pika.URLParameters(shared_broker.url))
             for each in self.rungs_ms:
                 connection.channel().queue_delete(self.rung(each))
                 connection.channel().queue_delete(self.high_rung(each))
@@ -229,11 +200,9 @@ class WorkerCase(ProcessCase):
 class OwnBrokerCase(WorkerCase):
     """Each class has a broker of its own, which it may treat as it likes."""
     conf = erl = ""
+    node_count = 1
 
     @classmethod
     def setUpClass(cls):
-        home = tempfile.TemporaryDirectory()
-        cls.addClassCleanup(home.cleanup)
-        cls.node = Broker(BROKER_SH, os.path.join(home.name, "broker"), conf=cls.conf, erl=cls.erl)
-        cls.addClassCleanup(cls.node.do, "stop")  # also if the rest of this fails
+        cls.node, *cls.peers = cls.enterClassContext(own_cluster(cls.node_count, conf=cls.conf, erl=cls.erl))
         cls.url = cls.node.url

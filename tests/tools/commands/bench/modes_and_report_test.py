@@ -1,9 +1,6 @@
 #!/usr/bin/env python3
 """taskwire-bench on a real broker: every mode, its report, its exit statuses, and that no queue is
-left.
-
-Usage: modes_and_report_test.py BENCH BROKER_SH, with the shared node's folder in $TASKWIRE_BROKER_DIR.
-"""
+left."""
 import contextlib
 import json
 import os
@@ -11,18 +8,18 @@ import pty
 import re
 import signal
 import subprocess
-import sys
 import time
 import unittest
 
 import pika
 
 import signals
+from harness.broker import shared_broker
+from harness.paths import BENCH, BROKER_DIR, BROKER_SH
+from harness.process import spawn
 from terminal import needs_terminal, shown_on
 
-BENCH, BROKER_SH = sys.argv[1:3]
-FOLDER = os.environ["TASKWIRE_BROKER_DIR"]
-URL = subprocess.check_output([BROKER_SH, "url", FOLDER], text=True).strip()
+URL = shared_broker.url
 PATIENCE_S = 120
 
 
@@ -50,7 +47,7 @@ def url_of(user):
 
 def evaluate(expression):
     """Evaluates it in the broker; each call starts an Erlang of its own, which takes seconds."""
-    return subprocess.check_output([BROKER_SH, "ctl", FOLDER, "-q", "eval", expression + "."],
+    return subprocess.check_output([BROKER_SH, "ctl", BROKER_DIR, "-q", "eval", expression + "."],
                                    text=True)
 
 
@@ -115,10 +112,8 @@ class Running:
 
     def __init__(self, test, *arguments, **options):
         self.started_ms = int(time.time() * 1000)
-        self.process = subprocess.Popen([BENCH, "-v", *arguments], env=environment(),
-                                        stdout=subprocess.PIPE, stderr=subprocess.PIPE, **options)
-        test.addCleanup(self.process.communicate)
-        test.addCleanup(self.process.kill)
+        self.process = spawn(test, [BENCH, "-v", *arguments], env=environment(),
+                             stdout=subprocess.PIPE, stderr=subprocess.PIPE, **options)
         self.queue = self.await_line("queue '").split("'")[1]
 
     def await_line(self, text):
@@ -379,4 +374,4 @@ class BenchTest(unittest.TestCase):
 
 if __name__ == "__main__":
     signals.heed()
-    unittest.main(argv=[sys.argv[0], *sys.argv[3:]], verbosity=2)
+    unittest.main(verbosity=2)

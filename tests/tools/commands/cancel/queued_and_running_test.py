@@ -1,8 +1,5 @@
 #!/usr/bin/env python3
-"""`taskwire cancel`, for tasks that wait in a queue and for tasks that a worker holds.
-
-Usage: queued_and_running_test.py PRODUCER WORKER BROKER_SH BROKER_DIR
-"""
+"""`taskwire cancel`, for tasks that wait in a queue and for tasks that a worker holds."""
 import json
 import os
 import pty
@@ -18,6 +15,7 @@ import pika
 
 import worker_support
 from admin_support import AdminCase
+from harness.process import spawn
 from method_proxy import MethodProxy
 from scripted_broker import PUBLISH
 from worker_support import PATIENCE_S, until
@@ -47,10 +45,8 @@ class CancelCase(AdminCase):
         until(lambda: expected.items() <= self.status(*WITHIN)["workers"][0].items(), f"the outcomes {expected}")
 
     def start_producer(self, *bodies):
-        process = subprocess.Popen(self.program("producer", "--create", "--wait", self.queue, *bodies),
-                                   stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
-        self.addCleanup(self.end, process)
-        return process
+        return spawn(self, self.program("producer", "--create", "--wait", self.queue, *bodies),
+                     stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
 
     def start_blocked(self, *options):
         """Returns the gate, once the worker's first task waits there."""

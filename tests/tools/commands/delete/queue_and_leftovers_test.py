@@ -1,16 +1,13 @@
 #!/usr/bin/env python3
-"""taskwire delete removes a queue with all that belongs to it, and refuses while the queue is in use.
-
-Usage: queue_and_leftovers_test.py PRODUCER WORKER BROKER_SH BROKER_DIR
-"""
+"""taskwire delete removes a queue with all that belongs to it, and refuses while the queue is in use."""
 import os
-import pathlib
 import pty
 import re
 import subprocess
 
 import worker_support
 from admin_support import AdminCase
+from harness.paths import SOURCE
 from terminal import needs_terminal
 
 
@@ -30,7 +27,7 @@ class Delete(AdminCase):
         self.taskwire("delete", "-y", self.queue, expect=78)
 
     def test_it_finds_each_round_delay_of_the_manual(self):
-        manual = (pathlib.Path(__file__).parents[4] / "tools/docs/operating.md").read_text(encoding="utf-8")
+        manual = (SOURCE / "tools/docs/operating.md").read_text(encoding="utf-8")
         delays = [int(count) * unit_ms for unit, unit_ms in (("ms", 1), ("s", 1000), ("m", 60_000), ("h", 3_600_000))
                   for count in re.search(rf"`{unit}`.*\| ([\d, ]+) \|", manual)[1].split(",")]
         self.declare()

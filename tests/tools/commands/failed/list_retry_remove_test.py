@@ -1,8 +1,5 @@
 #!/usr/bin/env python3
-"""taskwire-worker failed: it shows failed tasks, runs them again and deletes them, and loses none.
-
-Usage: list_retry_remove_test.py PRODUCER WORKER BROKER_SH BROKER_DIR
-"""
+"""taskwire-worker failed: it shows failed tasks, runs them again and deletes them, and loses none."""
 import contextlib
 import datetime
 import json
@@ -11,22 +8,21 @@ import pty
 import select
 import signal
 import subprocess
-import sys
 import time
-import unittest
 
 import pika
 
 import worker_support
+from harness.long_form import LONG
+from harness.paths import PRODUCER, WORKER
+from harness.process import spawn
 from terminal import needs_terminal
 from worker_support import PATIENCE_S, OwnBrokerCase, WorkerCase, until
-
-LONG = os.environ.get("TASKWIRE_TEST_LONG") == "1"
 
 
 class FailedCase(WorkerCase):
     def failed_command(self, *arguments):
-        return [worker_support.WORKER, "failed", self.queue, "--url", self.broker, *arguments]
+        return [WORKER, "failed", self.queue, "--url", self.broker, *arguments]
 
     def run_failed(self, *arguments, expect=0, timeout=PATIENCE_S):
         done = subprocess.run(self.failed_command(*arguments), stdin=subprocess.DEVNULL,
@@ -53,7 +49,7 @@ class FailedCase(WorkerCase):
     def fill_failed(self, count, size):
         """Quicker than one confirmed message at a time. It does not keep all lines: the memory of
         this process would count as that of the next one which it starts."""
-        with subprocess.Popen([worker_support.PRODUCER, "-q", "--url", self.broker, self.failed],
+        with subprocess.Popen([PRODUCER, "-q", "--url", self.broker, self.failed],
                               stdin=subprocess.PIPE, text=True) as process:
             for number in range(count):
                 process.stdin.write(f"{number:0{size}}\n")
@@ -62,9 +58,8 @@ class FailedCase(WorkerCase):
 
     def suspended_while_reading(self, count, *arguments):
         """Starts a run on a queue of `count` tasks, and suspends it once it has taken some."""
-        process = subprocess.Popen(self.failed_command(*arguments), stdin=subprocess.DEVNULL,
-                                   stdout=subprocess.DEVNULL, stderr=subprocess.PIPE)
-        self.addCleanup(self.end, process)
+        process = spawn(self, self.failed_command(*arguments), stdin=subprocess.DEVNULL,
+                        stdout=subprocess.DEVNULL, stderr=subprocess.PIPE)
         deadline = time.monotonic() + PATIENCE_S
         while self.count(self.failed) == count:  # no pause, or the run might end meanwhile
             self.assertLess(time.monotonic(), deadline, "it does not read")
@@ -163,7 +158,7 @@ class Looking(FailedCase):
     def test_a_task_that_is_fed_in_again_keeps_its_timestamp(self):
         self.declare_failed()
         self.channel.basic_publish("", self.failed, b"", pika.BasicProperties(timestamp=1_700_000_000))
-        subprocess.run([worker_support.PRODUCER, "-q", "--url", self.broker, "--jsonl", self.queue],
+        subprocess.run([PRODUCER, "-q", "--url", self.broker, "--jsonl", self.queue],
                        input=self.run_failed("ls", "--json", "--body")[0], timeout=PATIENCE_S, check=True)
         self.assertEqual(self.take()[1].timestamp, 1_700_000_000)
 
@@ -248,7 +243,7 @@ class Looking(FailedCase):
         self.declare_failed()
         self.publish_failed(2)
         other = f"{self.failed}.failed"
-        command = [worker_support.WORKER, "failed", self.failed, "--url", self.broker]
+        command = [WORKER, "failed", self.failed, "--url", self.broker]
         done = subprocess.run(command, capture_output=True, text=True, check=True)
         self.assertIn(f"2 of 2 tasks in {self.failed}\n", done.stderr)
         subprocess.run([*command, "retry", "all"], capture_output=True, check=True)
@@ -290,7 +285,7 @@ class EachTaskOnce(FailedCase):
                for index, (count, _) in enumerate(groups)]
         lines = [json.dumps({"body": "", "id": each, "priority": priority})
                  for names, (_, priority) in zip(ids, groups) for each in names]
-        subprocess.run([worker_support.PRODUCER, "-q", "--url", self.broker, "--jsonl", self.failed],
+        subprocess.run([PRODUCER, "-q", "--url", self.broker, "--jsonl", self.failed],
                        input="\n".join(lines), text=True, timeout=PATIENCE_S, check=True)
         return ids
 
@@ -331,9 +326,8 @@ class EachTaskOnce(FailedCase):
 
     def list_and_meanwhile(self, count, interfere):
         """Suspends `ls` once it reads. Returns its exit status and the ids."""
-        process = subprocess.Popen(self.failed_command("ls", "-q", "--json", "--limit", "0"),
-                                   stdin=subprocess.DEVNULL, stdout=subprocess.PIPE)
-        self.addCleanup(self.end, process)
+        process = spawn(self, self.failed_command("ls", "-q", "--json", "--limit", "0"),
+                        stdin=subprocess.DEVNULL, stdout=subprocess.PIPE)
         until(lambda: self.count(self.failed) < count or select.select([process.stdout], [], [], 0)[0],
               "it to read")
         process.send_signal(signal.SIGSTOP)
@@ -542,7 +536,7 @@ class Names(FailedCase):
         self.channel.queue_declare("failed", durable=True)
         self.addCleanup(self.channel.queue_delete, "failed")
         self.channel.basic_publish("", "failed", b"task")
-        done = subprocess.run([worker_support.WORKER, "--url", self.broker, "--once", "--",
+        done = subprocess.run([WORKER, "--url", self.broker, "--once", "--",
                                "failed", "cat"], stdin=subprocess.DEVNULL, capture_output=True,
                               timeout=PATIENCE_S, check=True)
         self.assertEqual(done.stdout, b"task")
@@ -633,8 +627,4 @@ class BrokerUnderStrain(OwnBrokerCase, FailedCase):
 
 
 if __name__ == "__main__":
-    producer, worker, broker_sh, folder = sys.argv[1:5]
-    url = subprocess.run([broker_sh, "url", folder], check=True, stdout=subprocess.PIPE,
-                         text=True).stdout.strip()
-    worker_support.use(producer, worker, url, broker_sh)
-    unittest.main(argv=[sys.argv[0], *sys.argv[5:]], verbosity=2)
+    worker_support.main()

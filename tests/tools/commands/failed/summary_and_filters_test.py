@@ -1,7 +1,4 @@
-"""taskwire failed: its summary by error, and selecting tasks by id, --error and --limit.
-
-Usage: summary_and_filters_test.py PRODUCER WORKER BROKER_SH BROKER_DIR
-"""
+"""taskwire failed: its summary by error, and selecting tasks by id, --error and --limit."""
 import os
 
 import worker_support

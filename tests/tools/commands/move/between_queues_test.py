@@ -1,8 +1,5 @@
 #!/usr/bin/env python3
-"""taskwire move keeps the properties of a task, and loses none to a missing, full or limited target.
-
-Usage: between_queues_test.py PRODUCER WORKER BROKER_SH BROKER_DIR
-"""
+"""taskwire move keeps the properties of a task, and loses none to a missing, full or limited target."""
 import struct
 
 import worker_support

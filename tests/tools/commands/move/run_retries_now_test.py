@@ -1,7 +1,4 @@
-"""taskwire move --retries runs retries early. A worker refuses to consume from a retry queue.
-
-Usage: run_retries_now_test.py PRODUCER WORKER BROKER_SH BROKER_DIR
-"""
+"""taskwire move --retries runs retries early. A worker refuses to consume from a retry queue."""
 import time
 
 import worker_support

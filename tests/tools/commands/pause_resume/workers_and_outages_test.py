@@ -1,7 +1,4 @@
-"""taskwire pause and resume: what workers do, also during a memory alarm and after a broker restart.
-
-Usage: workers_and_outages_test.py PRODUCER WORKER BROKER_SH BROKER_DIR
-"""
+"""taskwire pause and resume: what workers do, also during a memory alarm and after a broker restart."""
 import json
 
 import worker_support

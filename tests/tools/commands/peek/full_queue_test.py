@@ -1,7 +1,4 @@
-"""taskwire peek on a full queue, which refuses the copy of a task.
-
-Usage: full_queue_test.py PRODUCER WORKER BROKER_SH BROKER_DIR
-"""
+"""taskwire peek on a full queue, which refuses the copy of a task."""
 import worker_support
 from admin_support import AdminCase
 

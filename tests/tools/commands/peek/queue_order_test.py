@@ -1,7 +1,4 @@
-"""taskwire peek keeps the order of a queue where it can, and reports when it cannot.
-
-Usage: queue_order_test.py PRODUCER WORKER BROKER_SH BROKER_DIR
-"""
+"""taskwire peek keeps the order of a queue where it can, and reports when it cannot."""
 import itertools
 import json
 import subprocess

@@ -1,7 +1,4 @@
-"""taskwire peek loses no task, counts as no crash, and rewrites no message of another application.
-
-Usage: side_effects_test.py PRODUCER WORKER BROKER_SH BROKER_DIR
-"""
+"""taskwire peek loses no task, counts as no crash, and rewrites no message of another application."""
 import json
 
 import worker_support

@@ -1,44 +1,29 @@
 #!/usr/bin/env python3
-"""taskwire-producer when the broker pauses, refuses, hangs and dies. It has a node of its own.
-
-Usage: broker_faults_test.py PRODUCER BROKER_SH
-"""
+"""taskwire-producer when the broker pauses, refuses, hangs and dies. It has a node of its own."""
 import os
 import pathlib
 import signal
 import subprocess
-import sys
 import tempfile
-import time
 import unittest
 
 import pika
 
 import signals
+from harness.broker import own_broker
+from harness.paths import PRODUCER
+from harness.waiting import until
 from unread import unread
-
-PRODUCER, BROKER_SH = sys.argv[1:3]
-
-
-def broker(*arguments, **options):
-    return subprocess.run([BROKER_SH, arguments[0], FOLDER.name, *arguments[1:]], check=True, text=True,
-                          stdout=subprocess.PIPE, stderr=subprocess.STDOUT, **options).stdout.strip()
 
 
 def setUpModule():
-    global FOLDER, URL
-    FOLDER = tempfile.TemporaryDirectory(prefix="taskwire-faults-")
-    broker("start", env={**os.environ, "TASKWIRE_BROKER_CONF": "max_message_size = 1024"})
-    URL = broker("url")
+    global NODE, URL, broker
+    NODE = unittest.enterModuleContext(own_broker(conf="max_message_size = 1024"))
+    URL, broker = NODE.url, NODE.do
     connection = pika.BlockingConnection(pika.URLParameters(URL))
     connection.channel().queue_declare("q", durable=True)
     connection.close()
     broker("sync")  # tests kill it while it is suspended
-
-
-def tearDownModule():
-    broker("stop")
-    FOLDER.cleanup()
 
 
 class Running:
@@ -60,11 +45,10 @@ class Running:
         return os.pread(self.errors.fileno(), 1 << 20, 0).decode()
 
     def until(self, condition):
-        deadline = time.monotonic() + 60
-        while not condition():
-            if time.monotonic() > deadline:
-                raise AssertionError("it never came to pass; stderr:\n" + self.stderr())
-            time.sleep(0.01)
+        try:
+            until(condition, "the producer")
+        except AssertionError as timeout:
+            raise AssertionError(f"{timeout}; stderr:\n{self.stderr()}") from None
 
     def says(self, text):
         self.until(lambda: text in self.stderr())
@@ -80,19 +64,9 @@ class Running:
 
 class FaultsTest(unittest.TestCase):
     def setUp(self):
-        self.rejects = pathlib.Path(FOLDER.name + "-rejects")
+        self.rejects = pathlib.Path(NODE.folder + "-rejects")
         self.addCleanup(self.rejects.unlink, missing_ok=True)
-        self.node = int(pathlib.Path(FOLDER.name, "node.pid").read_text())
-
-    def stop_node(self):
-        """Returns when the last of its threads has stopped: until then it may still confirm."""
-        os.kill(self.node, signal.SIGSTOP)
-        deadline = time.monotonic() + 60
-        tasks = pathlib.Path("/proc", str(self.node), "task")
-        while not all(each.read_text().rpartition(")")[2].split()[0] == "T"
-                      for each in tasks.glob("*/stat")):
-            self.assertLess(time.monotonic(), deadline)
-            time.sleep(0.001)
+        self.node, self.stop_node = NODE.pid(), NODE.suspend
 
     def hung_with_ten_tasks(self, *arguments):
         """A producer with ten tasks in flight to a broker that hangs."""
@@ -322,4 +296,4 @@ class FaultsTest(unittest.TestCase):
 
 if __name__ == "__main__":
     signals.heed()
-    unittest.main(argv=[sys.argv[0], *sys.argv[3:]], verbosity=2)
+    unittest.main(verbosity=2)

@@ -1,7 +1,4 @@
-"""taskwire producer --dry-run. Its output also shows that --csv and --records agree with Python's parsers.
-
-Usage: dry_run_and_csv_test.py TASKWIRE
-"""
+"""taskwire producer --dry-run. Its output also shows that --csv and --records agree with Python's parsers."""
 import csv
 import io
 import json
@@ -9,10 +6,10 @@ import os
 import random
 import select
 import subprocess
-import sys
 import unittest
 
-TASKWIRE = sys.argv.pop(1)
+from harness.paths import TASKWIRE
+
 ROWS = [{"name": "Zoë 🙂", "note": 'a,b;"c"\nd'}, {"name": "Bo", "note": ""}]
 
 

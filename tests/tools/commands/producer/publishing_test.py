@@ -1,15 +1,13 @@
 #!/usr/bin/env python3
 """taskwire-producer on a real broker: its messages, output and exit status.
 
-Usage: publishing_test.py PRODUCER BROKER_SH, with the shared node's folder in
-$TASKWIRE_BROKER_DIR. python3-pika reads the published messages back.
+python3-pika reads the published messages back.
 """
 import os
 import pty
 import select
 import signal
 import subprocess
-import sys
 import tempfile
 import time
 import unittest
@@ -18,13 +16,13 @@ import uuid
 import pika
 
 import signals
+from harness.broker import shared_broker
+from harness.paths import BROKER_SH, PRODUCER
 from terminal import needs_terminal, shown_on
 from unread import unread
 from worker_support import until
 
-PRODUCER, BROKER_SH = sys.argv[1:3]
-FOLDER = os.environ["TASKWIRE_BROKER_DIR"]
-URL = subprocess.check_output([BROKER_SH, "url", FOLDER], text=True).strip()
+URL = shared_broker.url
 
 
 MORE_THAN_PIPES_HOLD = b"".join(b"%0999d\n" % i for i in range(400))
@@ -655,4 +653,4 @@ class ProducerTest(unittest.TestCase):
 
 if __name__ == "__main__":
     signals.heed()
-    unittest.main(argv=[sys.argv[0], *sys.argv[3:]], verbosity=2)
+    unittest.main(verbosity=2)

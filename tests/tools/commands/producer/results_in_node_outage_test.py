@@ -1,17 +1,12 @@
 #!/usr/bin/env python3
-"""The results of `producer --wait` while one node of three is down for more than a minute.
-
-Usage: results_in_node_outage_test.py PRODUCER WORKER BROKER_SH
-"""
-import sys
+"""The results of `producer --wait` while one node of three is down for more than a minute."""
 import unittest
 import uuid
 
 import worker_support
 from cluster_support import HomeCase
+from harness.long_form import LONG
 from worker_support import Gate, until
-
-from chaos_support import LONG  # found by worker_support
 
 
 class Reboot(HomeCase):
@@ -66,5 +61,4 @@ class Reboot(HomeCase):
 
 
 if __name__ == "__main__":
-    worker_support.use(*sys.argv[1:3], "", sys.argv[3])
-    unittest.main(argv=[sys.argv[0], *sys.argv[4:]], verbosity=2)
+    worker_support.main()

@@ -1,7 +1,4 @@
-"""producer --wait prints the results of its tasks, and saves the input of those without one.
-
-Usage: wait_for_results_test.py PRODUCER WORKER BROKER_SH BROKER_DIR
-"""
+"""producer --wait prints the results of its tasks, and saves the input of those without one."""
 import json
 import signal
 

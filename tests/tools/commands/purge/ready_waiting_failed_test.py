@@ -1,7 +1,4 @@
-"""taskwire purge: which tasks it deletes, and what it reports about the others.
-
-Usage: ready_waiting_failed_test.py PRODUCER WORKER BROKER_SH BROKER_DIR
-"""
+"""taskwire purge: which tasks it deletes, and what it reports about the others."""
 import os
 import pty
 

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Compares `taskwire schedule --next` with croniter on seeded expressions.
 
-Usage: croniter_test.py TASKWIRE [COUNT]
+Usage: croniter_test.py [COUNT]
 """
 import collections
 import datetime
@@ -11,6 +11,8 @@ import subprocess
 import sys
 
 from croniter import CroniterBadDateError, croniter
+
+from harness.paths import TASKWIRE
 
 RUN_COUNT = 5
 FIELDS = [(0, 59, ""), (0, 23, ""), (1, 31, ""), (1, 12, "jan feb mar apr may jun jul aug sep oct nov dec"),
@@ -39,8 +41,8 @@ def with_relative_day(rng, fields):
     return [*fields[:2], day, fields[3], weekdays]
 
 
-def our_runs(taskwire, fields, start):
-    done = subprocess.run([taskwire, "schedule", "--next", str(RUN_COUNT), "--from", f"{start.isoformat()}Z",
+def our_runs(fields, start):
+    done = subprocess.run([TASKWIRE, "schedule", "--next", str(RUN_COUNT), "--from", f"{start.isoformat()}Z",
                            " ".join(fields)], capture_output=True, text=True, timeout=60)
     assert done.returncode == 0 or "would never run" in done.stderr, done.stderr
     return [datetime.datetime.fromisoformat(line.split("Z")[0]) for line in done.stdout.splitlines()]
@@ -78,16 +80,16 @@ def compare(ours, fields, start):
     return "croniter skips the first days of a month when the one before lacks a listed day"
 
 
-def main(taskwire, count=10_000 if os.environ.get("TASKWIRE_TEST_LONG") == "1" else 300):
+def main(count=10_000 if os.environ.get("TASKWIRE_TEST_LONG") == "1" else 300):
     rng = random.Random(int(os.environ.get("TASKWIRE_TEST_SEED", 1)))
     kinds = collections.Counter()
     for number in range(int(count)):
         fields = [random_field(rng, *each) for each in FIELDS]
         start = datetime.datetime(2024, 1, 1) + datetime.timedelta(seconds=rng.randrange(10 * 365 * 86400))
-        kinds[compare(our_runs(taskwire, fields, start), fields, start)] += 1
+        kinds[compare(our_runs(fields, start), fields, start)] += 1
         if number % 3 == 0:
             fields = with_relative_day(rng, fields)
-            kinds["with L or #: " + compare(our_runs(taskwire, fields, start), fields, start)] += 1
+            kinds["with L or #: " + compare(our_runs(fields, start), fields, start)] += 1
     for kind, number in kinds.most_common():
         print(f"{number:6} {kind}")
 

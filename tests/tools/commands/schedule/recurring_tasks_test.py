@@ -1,8 +1,5 @@
 #!/usr/bin/env python3
-"""`taskwire schedule` on a real broker.
-
-Usage: recurring_tasks_test.py PRODUCER WORKER BROKER_SH BROKER_DIR
-"""
+"""`taskwire schedule` on a real broker."""
 import datetime
 import json
 import os
@@ -19,9 +16,11 @@ import pika
 import worker_support
 from admin_support import AdminCase
 from fake_time import with_faketime
+from harness.paths import SOURCE
+from harness.process import spawn
 from worker_support import PATIENCE_S, until
 
-UNIT = pathlib.Path(__file__).parents[4] / "tools/packaging/taskwire-schedule.service"
+UNIT = SOURCE / "tools/packaging/taskwire-schedule.service"
 
 
 class Schedule(AdminCase):
@@ -33,9 +32,7 @@ class Schedule(AdminCase):
         self.addCleanup(self.channel.queue_delete, self.state)
 
     def launch(self, command, **options):
-        process = subprocess.Popen(command, stderr=subprocess.PIPE, **options)
-        self.addCleanup(self.end, process)
-        return process
+        return spawn(self, command, stderr=subprocess.PIPE, **options)
 
     def schedule(self, *options):
         return self.launch(self.program("schedule", *options, "@every 1s", self.queue, "tick"))
@@ -280,7 +277,7 @@ class Schedule(AdminCase):
             for each in held:
                 next(holder.channel().consume(each + ".schedule"))
             before = self.count()
-            until(lambda: self.count() > before + 3, "further runs", 25)
+            until(lambda: self.count() > before + 3, "further runs", patience_s=25)
 
     def test_four_channels_and_one_connection_serve_many_queues(self):
         queues = self.more_queues(6)

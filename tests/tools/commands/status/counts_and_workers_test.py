@@ -1,8 +1,5 @@
 #!/usr/bin/env python3
-"""taskwire status: its counts, and what workers report in the roll call.
-
-Usage: counts_and_workers_test.py PRODUCER WORKER BROKER_SH BROKER_DIR
-"""
+"""taskwire status: its counts, and what workers report in the roll call."""
 import json
 import re
 import signal

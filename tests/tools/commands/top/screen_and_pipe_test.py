@@ -1,7 +1,4 @@
-"""taskwire top, into a pipe and on a terminal.
-
-Usage: screen_and_pipe_test.py PRODUCER WORKER BROKER_SH BROKER_DIR
-"""
+"""taskwire top, into a pipe and on a terminal."""
 import collections
 import re
 import shlex

@@ -1,16 +1,12 @@
 #!/usr/bin/env python3
-"""taskwire-worker topology on a real broker: it compares, prints and deletes queues.
-
-Usage: compare_print_prune_test.py PRODUCER WORKER BROKER_SH BROKER_DIR
-"""
+"""taskwire-worker topology on a real broker: it compares, prints and deletes queues."""
 import os
 import subprocess
-import sys
-import unittest
 
 import pika
 
 import worker_support
+from harness.paths import BROKER_DIR, BROKER_SH, WORKER
 from worker_support import WorkerCase, until
 
 RUNGS = [1_000, 10_000, 60_000, 600_000, 3_600_000, 21_600_000, 86_400_000]
@@ -20,7 +16,7 @@ class Topology(WorkerCase):
     rungs_ms = [*RUNGS, 5_000, 7_000]
 
     def topology(self, *options, expect=0):
-        done = subprocess.run([worker_support.WORKER, "topology", "--url", self.broker, self.queue,
+        done = subprocess.run([WORKER, "topology", "--url", self.broker, self.queue,
                                *options], capture_output=True, text=True, timeout=60)
         self.assertEqual(done.returncode, expect, done.stderr)
         return done.stdout, done.stderr
@@ -54,9 +50,9 @@ class Topology(WorkerCase):
     def test_an_administrator_creates_the_same_queues(self):
         """The script runs as it is, with this broker's rabbitmqctl."""
         script, _ = self.topology("--print", "ctl", "--retry", "5s")
-        ctl = f'rabbitmqctl() {{ "{BROKER_SH}" ctl "{FOLDER}" "$@" </dev/null; }}\n'
+        ctl = f'rabbitmqctl() {{ "{BROKER_SH}" ctl "{BROKER_DIR}" "$@" </dev/null; }}\n'
         subprocess.run(["sh", "-euc", ctl + script], check=True, timeout=60,
-                       env={**os.environ, "TMPDIR": FOLDER}, stdout=subprocess.DEVNULL)
+                       env={**os.environ, "TMPDIR": BROKER_DIR}, stdout=subprocess.DEVNULL)
         until(lambda: all(map(self.exists, [self.queue, self.failed, self.rung(5_000)])),
               "the import")
         until(lambda: set(self.states("--retry", "5s").values()) == {"as planned"}, "all queues")
@@ -103,7 +99,7 @@ class NoLeader(WorkerCase):
     def leader(self, action):
         """Does something to the rung's leader, whose process has the name L."""
         name = f'rabbit_misc:r(<<"/">>, queue, <<"{self.rung(5_000)}">>)'
-        subprocess.run([BROKER_SH, "ctl", FOLDER, "eval",
+        subprocess.run([BROKER_SH, "ctl", BROKER_DIR, "eval",
                         f"{{ok, Q}} = rabbit_amqqueue:lookup({name}), {{L, _}} = amqqueue:get_pid(Q), "
                         f"{action}."], check=True, timeout=300, stdout=subprocess.DEVNULL)
 
@@ -111,7 +107,7 @@ class NoLeader(WorkerCase):
         self.given_rung({"x-queue-type": "quorum"})
         self.leader("ra:stop_server(quorum_queues, {L, node()})")
         self.assertEqual(self.count(self.rung(5_000)), 0)
-        done = subprocess.run([worker_support.WORKER, "topology", "--url", self.broker, self.queue,
+        done = subprocess.run([WORKER, "topology", "--url", self.broker, self.queue,
                                "--prune", "--retry", "1s", "--yes", "--settle", "10ms"],
                               capture_output=True, text=True, timeout=60)
         self.assertEqual(done.returncode, 75, done.stderr)
@@ -131,7 +127,4 @@ class NoLeader(WorkerCase):
 
 
 if __name__ == "__main__":
-    producer, worker, BROKER_SH, FOLDER = sys.argv[1:5]
-    worker_support.use(producer, worker, subprocess.check_output([BROKER_SH, "url", FOLDER],
-                                                                 text=True).strip())
-    unittest.main(argv=[sys.argv[0], *sys.argv[5:]], verbosity=2)
+    worker_support.main()

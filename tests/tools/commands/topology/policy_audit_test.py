@@ -1,15 +1,9 @@
 #!/usr/bin/env python3
-"""The verdicts of `taskwire topology --api-url` agree with what the broker then does to a task.
-
-Usage: policy_audit_test.py PRODUCER WORKER BROKER_SH
-"""
+"""The verdicts of `taskwire topology --api-url` agree with what the broker then does to a task."""
 import dataclasses
 import json
-import pathlib
 import re
 import subprocess
-import sys
-import unittest
 import urllib.parse
 import uuid
 
@@ -17,9 +11,10 @@ import pika
 
 import worker_support
 from api_support import ApiCase
+from harness.paths import SOURCE
 from worker_support import PATIENCE_S, until
 
-MANUAL = pathlib.Path(__file__).resolve().parents[4] / "tools/docs/hosted-brokers.md"
+MANUAL = SOURCE / "tools/docs/hosted-brokers.md"
 ID = str(uuid.uuid4())
 SUFFIXES = {"work": "", "retry": ".retry.600000", "lease": ".lease." + ID, "failed": ".failed",
             "reply": ".reply." + ID, "schedule": ".schedule", "starts": ".shared-rate.starts"}
@@ -256,5 +251,4 @@ class Audit(ApiCase):
 
 
 if __name__ == "__main__":
-    worker_support.use(*sys.argv[1:3], "", sys.argv[3])
-    unittest.main(argv=[sys.argv[0], *sys.argv[4:]], verbosity=2)
+    worker_support.main()

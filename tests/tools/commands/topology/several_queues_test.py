@@ -1,7 +1,4 @@
-"""taskwire topology with more than one QUEUE.
-
-Usage: several_queues_test.py PRODUCER WORKER BROKER_SH BROKER_DIR
-"""
+"""taskwire topology with more than one QUEUE."""
 import json
 
 import worker_support

@@ -1,13 +1,11 @@
-"""taskwire wait returns when no task is ready, running or waiting, and says why it still waits.
-
-Usage: until_done_test.py PRODUCER WORKER BROKER_SH BROKER_DIR
-"""
+"""taskwire wait returns when no task is ready, running or waiting, and says why it still waits."""
 import os
 import pty
 import subprocess
 
 import worker_support
 from admin_support import AdminCase
+from harness.process import spawn
 from terminal import needs_terminal, shown_on
 from worker_support import until
 
@@ -16,9 +14,7 @@ class Wait(AdminCase):
     rungs_ms = (1_800_000,)
 
     def start_waiting(self, **options):
-        process = subprocess.Popen(self.program("wait", self.queue), **({"stderr": subprocess.PIPE} | options))
-        self.addCleanup(self.end, process)
-        return process
+        return spawn(self, self.program("wait", self.queue), **({"stderr": subprocess.PIPE} | options))
 
     def test_exit_statuses(self):
         self.taskwire("wait", self.queue, expect=78)

@@ -1,10 +1,7 @@
 #!/usr/bin/env python3
 """The worker's background services: the roll call, the pause check, and the checks of its queues.
 
-They put little load on the broker, a failed or hanging one delays no task, and they work with few permissions.
-
-Usage: background_services_test.py PRODUCER WORKER BROKER_SH BROKER_DIR
-"""
+They put little load on the broker, a failed or hanging one delays no task, and they work with few permissions."""
 import subprocess
 import time
 
@@ -12,6 +9,7 @@ import pika
 
 import worker_support
 from admin_support import AdminCase
+from harness.paths import PRODUCER
 from method_proxy import MethodProxy
 from scripted_broker import CONSUME, DECLARE, DECLARE_EXCHANGE, GET
 from worker_support import PATIENCE_S, until
@@ -166,7 +164,7 @@ class Pause(ServicesCase):
         other = pika.BlockingConnection(pika.URLParameters(url))
         proxy = MethodProxy(url)
         self.addCleanup(proxy.stop)
-        with subprocess.Popen([worker_support.PRODUCER, "-q", "--url", proxy.url, self.queue, "task"]) as producer:
+        with subprocess.Popen([PRODUCER, "-q", "--url", proxy.url, self.queue, "task"]) as producer:
             until(lambda: proxy.request_count > 3, "the refusal of a login")
             other.close()
         self.assertEqual((producer.returncode, self.count()), (0, 1))

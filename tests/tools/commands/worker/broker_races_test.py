@@ -1,15 +1,10 @@
 #!/usr/bin/env python3
-"""taskwire-worker with a scripted broker, at moments that a real one hits only by chance.
-
-Usage: broker_races_test.py WORKER
-"""
+"""taskwire-worker with a scripted broker, at moments that a real one hits only by chance."""
 import collections
 import signal
 import struct
-import sys
 import threading
 import time
-import unittest
 
 import worker_support
 from scripted_broker import (ACK, CANCEL, CHANNEL_CLOSE, CHANNEL_OPEN, CLOSE, CONSUME, DECLARE, DECLARE_OK,
@@ -204,5 +199,4 @@ class Script(ProcessCase):
 
 
 if __name__ == "__main__":
-    worker_support.use("", sys.argv[1], "")
-    unittest.main(argv=[sys.argv[0], *sys.argv[2:]], verbosity=2)
+    worker_support.main()

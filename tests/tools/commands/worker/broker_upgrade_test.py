@@ -1,13 +1,8 @@
 #!/usr/bin/env python3
 """taskwire-worker whose next connection leads to a node of another version: a cluster is upgraded
-node by node. A scripted broker plays all of them.
-
-Usage: broker_upgrade_test.py WORKER
-"""
+node by node. A scripted broker plays all of them."""
 import socket
 import struct
-import sys
-import unittest
 
 import worker_support
 from scripted_broker import CONSUME, DELIVER, SAID, Server, content, method, short
@@ -74,5 +69,4 @@ class Upgrade(ProcessCase):
 
 
 if __name__ == "__main__":
-    worker_support.use("", sys.argv[1], "")
-    unittest.main(argv=[sys.argv[0], *sys.argv[2:]], verbosity=2)
+    worker_support.main()

@@ -1,15 +1,10 @@
 #!/usr/bin/env python3
 """What commands do to taskwire-worker: they leave processes behind, stop, want a terminal, become
-another user, or cannot be executed.
-
-Usage: child_processes_test.py PRODUCER WORKER BROKER_SH BROKER_DIR
-"""
+another user, or cannot be executed."""
 import os
 import pty
 import re
 import signal
-import subprocess
-import sys
 import unittest
 
 import worker_support
@@ -118,8 +113,4 @@ class Files(WorkerCase):
 
 
 if __name__ == "__main__":
-    producer, worker, broker_sh, directory = sys.argv[1:5]
-    url = subprocess.run([broker_sh, "url", directory], check=True, stdout=subprocess.PIPE,
-                         text=True).stdout.strip()
-    worker_support.use(producer, worker, url)
-    unittest.main(argv=[sys.argv[0], *sys.argv[5:]], verbosity=2)
+    worker_support.main()

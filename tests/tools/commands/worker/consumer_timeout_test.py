@@ -1,14 +1,12 @@
 #!/usr/bin/env python3
 """taskwire-worker with tasks that run longer than the broker waits for an acknowledgement.
 
-Usage: consumer_timeout_test.py PRODUCER WORKER BROKER_SH
 It has brokers of its own, because they must be impatient. With TASKWIRE_TEST_LONG=1 tasks also run
 for 3 and 10 minutes on a broker that waits for one, the least that RabbitMQ advises.
 """
 import contextlib
 import re
 import signal
-import sys
 import time
 import unittest
 
@@ -16,7 +14,7 @@ import pika
 
 import signals
 import worker_support
-from chaos_support import LONG  # found by worker_support
+from harness.long_form import LONG
 from worker_support import Gate, OwnBrokerCase, until, until_childless
 
 
@@ -284,5 +282,4 @@ class Minutes(LeaseCase):
 
 
 if __name__ == "__main__":
-    worker_support.use(*sys.argv[1:3], "", sys.argv[3])
-    unittest.main(argv=[sys.argv[0], *sys.argv[4:]], verbosity=2)
+    worker_support.main()

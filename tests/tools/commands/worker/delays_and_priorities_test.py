@@ -1,19 +1,15 @@
 #!/usr/bin/env python3
-"""Delayed tasks: taskwire-worker begins none too early, and sends early ones on.
-
-Usage: delays_and_priorities_test.py PRODUCER WORKER BROKER_SH BROKER_DIR
-"""
+"""Delayed tasks: taskwire-worker begins none too early, and sends early ones on."""
 import datetime
 import signal
 import subprocess
-import sys
 import time
-import unittest
 
 import pika
 
 import worker_support
 from fake_time import with_faketime
+from harness.paths import PRODUCER
 from worker_support import WorkerCase, until
 
 RUNGS_MS = (1_000, 10_000, 60_000, 600_000, 3_600_000, 21_600_000, 86_400_000)
@@ -53,7 +49,7 @@ class Delays(DelayCase):
     def test_a_task_begins_at_its_time_and_at_most_a_second_later(self):
         self.declare()
         begun = now_ms()
-        subprocess.run([worker_support.PRODUCER, "-q", "--url", self.broker, "--delay", "2500ms",
+        subprocess.run([PRODUCER, "-q", "--url", self.broker, "--delay", "2500ms",
                         self.queue, "task"], check=True, timeout=60)
         out, _ = self.work("--once", self.queue, "--shell", f"{WHEN}; echo $TASK_H_TASK_NOT_BEFORE")
         at, due = map(int, out.split())
@@ -67,7 +63,7 @@ class Delays(DelayCase):
             env = with_faketime(self.folder.name, FAKETIME=offset)
             for wrong in ("producer", "worker"):
                 with self.subTest(offset=offset, wrong=wrong):
-                    commands = {"producer": [worker_support.PRODUCER, "-q", "--url", self.broker,
+                    commands = {"producer": [PRODUCER, "-q", "--url", self.broker,
                                              "--delay", "2s", self.queue, "task"],
                                 "worker": self.command("-q", "--once", self.queue, "true")}
                     begun = time.monotonic()
@@ -155,14 +151,14 @@ class Delays(DelayCase):
 
     def test_exit_when_empty_waits_for_delayed_tasks(self):
         self.declare()
-        subprocess.run([worker_support.PRODUCER, "-q", "--url", self.broker, "--delay", "3s",
+        subprocess.run([PRODUCER, "-q", "--url", self.broker, "--delay", "3s",
                         self.queue, "task"], check=True, timeout=60)
         out, _ = self.work("--exit-when-empty", self.queue, "cat")
         self.assertEqual(out, b"task")
 
     def test_a_long_wait_is_told_and_another_end_does_without(self):
         self.declare()
-        subprocess.run([worker_support.PRODUCER, "-q", "--url", self.broker, "--delay", "30d",
+        subprocess.run([PRODUCER, "-q", "--url", self.broker, "--delay", "30d",
                         self.queue, "task"], check=True, timeout=60)
         _, err = self.work("--exit-when-empty", "--exit-when-idle", "1s", self.queue, "cat")
         self.assertIn(f"waiting for the delayed tasks and retries in '{self.rung(86_400_000)}'", err)
@@ -174,7 +170,7 @@ class Priorities(DelayCase):
     rungs_ms = (*RUNGS_MS, 3_000)
 
     def produce(self, *arguments, lines=None):
-        subprocess.run([worker_support.PRODUCER, "-q", "--url", self.broker, self.queue, *arguments],
+        subprocess.run([PRODUCER, "-q", "--url", self.broker, self.queue, *arguments],
                        input=lines, check=True, timeout=60)
 
     def assert_separate(self, time_ms, normal, high):
@@ -226,7 +222,4 @@ class Priorities(DelayCase):
 
 
 if __name__ == "__main__":
-    producer, worker, broker_sh, folder = sys.argv[1:5]
-    worker_support.use(producer, worker, subprocess.check_output([broker_sh, "url", folder],
-                                                                 text=True).strip())
-    unittest.main(argv=[sys.argv[0], "-v", *sys.argv[5:]])
+    worker_support.main()

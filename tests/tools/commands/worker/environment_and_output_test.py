@@ -1,16 +1,11 @@
 #!/usr/bin/env python3
-"""What taskwire-worker gives to commands, and what it prints, to readers of every speed.
-
-Usage: environment_and_output_test.py PRODUCER WORKER BROKER_SH BROKER_DIR
-"""
+"""What taskwire-worker gives to commands, and what it prints, to readers of every speed."""
 import json
 import os
 import re
 import signal
-import subprocess
 import sys
 import time
-import unittest
 
 import worker_support
 from worker_support import Gate, WorkerCase
@@ -145,8 +140,4 @@ class Files(WorkerCase):
 
 
 if __name__ == "__main__":
-    producer, worker, broker_sh, directory = sys.argv[1:5]
-    url = subprocess.run([broker_sh, "url", directory], check=True, stdout=subprocess.PIPE,
-                         text=True).stdout.strip()
-    worker_support.use(producer, worker, url)
-    unittest.main(argv=[sys.argv[0], *sys.argv[5:]], verbosity=2)
+    worker_support.main()

@@ -1,8 +1,5 @@
 #!/usr/bin/env python3
-"""What taskwire-worker tells probes, Prometheus and systemd. It prints how soon each fault is seen.
-
-Usage: health_and_metrics_test.py PRODUCER WORKER BROKER_SH BROKER_DIR
-"""
+"""What taskwire-worker tells probes, Prometheus and systemd. It prints how soon each fault is seen."""
 import email.utils
 import http.client
 import os
@@ -16,10 +13,11 @@ import urllib.parse
 import pika
 
 import worker_support
+from harness.broker import own_cluster
+from harness.long_form import LONG
+from harness.paths import BROKER_SH, WORKER
 from partition import Partition
 from worker_support import Gate, OwnBrokerCase, PATIENCE_S, WorkerCase, until
-
-from chaos_support import Broker, LONG  # found by worker_support
 
 HEARTBEAT_S = 2
 
@@ -37,7 +35,7 @@ class HealthCase(WorkerCase):
         return [*self.inside, *super().command(*arguments, url=url)]
 
     def check(self, path="/ready"):
-        done = subprocess.run([worker_support.WORKER, "check", f"unix:{self.socket}:{path}"],
+        done = subprocess.run([WORKER, "check", f"unix:{self.socket}:{path}"],
                               stdout=subprocess.PIPE, text=True)
         return done.returncode, done.stdout
 
@@ -52,7 +50,7 @@ class HealthCase(WorkerCase):
 
     def notices(self, fault, words):
         begun = time.monotonic()
-        until(lambda: self.check()[0] == 1, fault, 2 * HEARTBEAT_S + 5)
+        until(lambda: self.check()[0] == 1, fault, patience_s=2 * HEARTBEAT_S + 5)
         print(f"{fault}: {time.monotonic() - begun:.1f} s", flush=True)
         until(lambda: words in self.check()[1], words)
 
@@ -170,7 +168,7 @@ class Http(HealthCase):
         return response.status, response.read().decode()
 
     def test_metrics_pass_promtool_and_idle_clients_keep_nobody_out(self):
-        self.port = int(subprocess.check_output([worker_support.BROKER_SH, "free-port"]))
+        self.port = int(subprocess.check_output([BROKER_SH, "free-port"]))
         self.given(b"0", b"0", b"1", b"65", b"hold", b"0")
         self.start("--health", str(self.port), "--retry", "1h", self.queue, "--shell",
                    f"read -r status; [ $status = hold ] || exit $status; {self.gate.shell()}")
@@ -187,7 +185,7 @@ class Http(HealthCase):
         subprocess.run(["promtool", "check", "metrics"], input=text, text=True, check=True)
         self.assertEqual(self.get("/live?verbose", "HEAD"), (200, ""))
         self.assertEqual((self.get("/")[0], self.get("/live", "DELETE")[0]), (404, 405))
-        subprocess.run([worker_support.WORKER, "check", f"http://localhost:{self.port}"], check=True)
+        subprocess.run([WORKER, "check", f"http://localhost:{self.port}"], check=True)
         with open("/proc/net/tcp", encoding="ascii") as sockets:
             self.assertIn(f" 0100007F:{self.port:04X} 00000000:0000 0A", sockets.read())
 
@@ -219,20 +217,20 @@ class Http(HealthCase):
         self.assertEqual(self.ask(b"OPTIONS /live HTTP/1.0\r\n\r\n").status, 200)
 
     def test_check_is_still_the_name_of_a_queue(self):
-        done = subprocess.run([worker_support.WORKER, "check", "--url", self.broker, "--must-exist", "cat"],
+        done = subprocess.run([WORKER, "check", "--url", self.broker, "--must-exist", "cat"],
                               stderr=subprocess.PIPE, text=True)
         self.assertIn("queue 'check' does not exist", done.stderr)
 
 
 class Check(HealthCase):
     def ask(self, *arguments):
-        done = subprocess.run([worker_support.WORKER, "check", *arguments], capture_output=True, text=True,
+        done = subprocess.run([WORKER, "check", *arguments], capture_output=True, text=True,
                               env={**os.environ, "AMQP_URL": self.broker, "TASKWIRE_MUST_EXIST": "true"},
                               timeout=PATIENCE_S)
         return done.returncode, done.stdout + done.stderr
 
     def test_it_takes_each_address_of_health(self):
-        port = subprocess.check_output([worker_support.BROKER_SH, "free-port"], text=True).strip()
+        port = subprocess.check_output([BROKER_SH, "free-port"], text=True).strip()
         for address, live in ((port, f"localhost:{port}/live"), (self.socket, self.socket + ":/live")):
             self.assertRegex(self.ask(address)[1], "^no worker answers at ")
             self.start("--health", address, self.queue, "true")
@@ -306,9 +304,7 @@ class BrokerFaults(OwnBrokerCase, HealthCase):
 
     @unittest.skipUnless(LONG, "it needs a cluster")
     def test_the_node_of_the_queue_is_down(self):
-        for name in ("second", "home"):
-            home = Broker(worker_support.BROKER_SH, f"{self.node.folder}-{name}", self.node)
-            self.addClassCleanup(home.do, "stop")
+        _, home = self.enterClassContext(own_cluster(2, peer=self.node))
         with pika.BlockingConnection(pika.URLParameters(home.url)) as there:
             there.channel().queue_declare(self.queue, durable=True)
         self.watched()

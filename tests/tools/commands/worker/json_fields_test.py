@@ -1,7 +1,4 @@
-"""worker --fields passes the fields of a JSON body to the command.
-
-Usage: json_fields_test.py PRODUCER WORKER BROKER_SH BROKER_DIR
-"""
+"""worker --fields passes the fields of a JSON body to the command."""
 import json
 import os
 

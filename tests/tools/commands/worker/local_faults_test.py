@@ -1,19 +1,16 @@
 #!/usr/bin/env python3
 """Faults around taskwire-worker: slow readers, signals to its commands, a machine short of
-resources, a stream in place of a queue.
-
-Usage: local_faults_test.py PRODUCER WORKER BROKER_SH BROKER_DIR
-"""
+resources, a stream in place of a queue."""
 import os
 import resource
 import shutil
 import signal
 import subprocess
-import sys
 import time
 import unittest
 
 import worker_support
+from harness.paths import BROKER_DIR, BROKER_SH, PRODUCER, WORKER
 from worker_support import Gate, WorkerCase
 
 
@@ -108,7 +105,7 @@ class EndNotReached(WorkerCase):
         self.finish(process, expect=75)
 
     def command(self, *arguments, url=None):
-        return [worker_support.WORKER, *([] if "-u" in arguments else ["-u", self.broker]),
+        return [WORKER, *([] if "-u" in arguments else ["-u", self.broker]),
                 *arguments]
 
 
@@ -162,8 +159,8 @@ class ShortOfSomething(WorkerCase):
 
     def test_without_a_thread_they_say_so(self):
         self.given(b"task")
-        for tool, *arguments in ((worker_support.WORKER, "--once", self.queue),
-                                 (worker_support.PRODUCER, self.queue, "task")):
+        for tool, *arguments in ((WORKER, "--once", self.queue),
+                                 (PRODUCER, self.queue, "task")):
             with self.subTest(tool):
                 code, err = self.limited(resource.RLIMIT_NPROC, 1, self.everybodys(tool),
                                          *arguments)
@@ -172,7 +169,7 @@ class ShortOfSomething(WorkerCase):
 
     def test_without_descriptors_they_say_so(self):
         self.declare()
-        tool = self.everybodys(worker_support.PRODUCER)
+        tool = self.everybodys(PRODUCER)
         codes = set()
         for limit in range(5, 16):
             code, err = self.limited(resource.RLIMIT_NOFILE, limit, tool, self.queue, "task")
@@ -188,7 +185,7 @@ class ReadOnly(WorkerCase):
 
     @staticmethod
     def allow(write):
-        subprocess.run([BROKER_SH, "ctl", FOLDER, "-q", "eval", f"""
+        subprocess.run([BROKER_SH, "ctl", BROKER_DIR, "-q", "eval", f"""
             catch rabbit_auth_backend_internal:add_user(<<"reader">>, <<"secret">>, <<"test">>),
             rabbit_auth_backend_internal:set_permissions(<<"reader">>, <<"/">>, <<".*">>,
                 <<"{write}">>, <<".*">>, <<"test">>)."""],
@@ -232,8 +229,4 @@ class NoWorkQueue(WorkerCase):
 
 
 if __name__ == "__main__":
-    producer, worker, BROKER_SH, FOLDER = sys.argv[1:5]
-    url = subprocess.run([BROKER_SH, "url", FOLDER], check=True, stdout=subprocess.PIPE,
-                         text=True).stdout.strip()
-    worker_support.use(producer, worker, url)
-    unittest.main(argv=[sys.argv[0], *sys.argv[5:]], verbosity=2)
+    worker_support.main()

@@ -1,8 +1,5 @@
 #!/usr/bin/env python3
-"""--output and --log-format of taskwire-worker.
-
-Usage: output_modes_and_json_log_test.py PRODUCER WORKER BROKER_SH BROKER_DIR
-"""
+"""--output and --log-format of taskwire-worker."""
 import datetime
 import fcntl
 import json

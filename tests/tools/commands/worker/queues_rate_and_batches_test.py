@@ -1,8 +1,5 @@
 #!/usr/bin/env python3
-"""Which tasks taskwire-worker takes, and when: several queues, a rate, batches.
-
-Usage: queues_rate_and_batches_test.py PRODUCER WORKER BROKER_SH BROKER_DIR
-"""
+"""Which tasks taskwire-worker takes, and when: several queues, a rate, batches."""
 import collections
 import datetime
 import json
@@ -12,10 +9,10 @@ import time
 import unittest
 
 import worker_support
+from harness.long_form import LONG
+from harness.paths import PRODUCER, WORKER
 from scheduling_support import ECHO, SupplyCase
 from worker_support import until
-
-from chaos_support import LONG  # found by worker_support
 
 
 class Queues(SupplyCase):
@@ -118,7 +115,7 @@ class Queues(SupplyCase):
 
 class Sources(SupplyCase):
     def test_a_mistyped_exchange_creates_no_queue(self):
-        for tool in ([worker_support.WORKER], [worker_support.PRODUCER, "--create"]):
+        for tool in ([WORKER], [PRODUCER, "--create"]):
             done = subprocess.run([*tool, "--url", self.broker, "--bind", "missing:a", self.queue, "true"],
                                   capture_output=True, text=True, timeout=60)
             self.assertEqual(done.returncode, 78, done.stderr)
@@ -141,7 +138,7 @@ class Sources(SupplyCase):
         self.given(*bodies, message_id="id", type="mail", headers={"to": [1, "a"]})
         out, _ = self.work("--jsonl", "--exit-when-empty", self.queue)
         self.assertEqual(json.loads(out.splitlines()[0])["body"], "two\nlines")
-        subprocess.run([worker_support.PRODUCER, "-q", "--url", self.broker, "--jsonl", "--create", self.other],
+        subprocess.run([PRODUCER, "-q", "--url", self.broker, "--jsonl", "--create", self.other],
                        input=out, check=True)
         for each in bodies:
             _, has, body = self.take(self.other)

@@ -1,19 +1,16 @@
 #!/usr/bin/env python3
 """taskwire-worker with late acknowledgements, with lost connections, and with a broker that dies.
 
-Usage: reconnect_test.py PRODUCER WORKER BROKER_SH FAULT_PROXY
 It has brokers of its own, because it kills one.
 """
 import signal
 import subprocess
-import sys
 import tempfile
-import unittest
 
 import worker_support
+from harness.fault_proxy import Proxy
+from harness.paths import TASKWIRE, WORKER
 from worker_support import Gate, OwnBrokerCase, until, until_childless
-
-from chaos_support import Proxy  # found by worker_support
 
 
 NOBODY = 1  # a port that no program takes by chance
@@ -97,7 +94,7 @@ class Outages(OwnBrokerCase):
     @classmethod
     def setUpClass(cls):
         super().setUpClass()
-        cls.proxy = Proxy(FAULT_PROXY)
+        cls.proxy = Proxy()
         cls.addClassCleanup(cls.proxy.close)
         cls.port = cls.proxy.listen(cls.node.port)
 
@@ -113,7 +110,7 @@ class Outages(OwnBrokerCase):
         return super().start("-u", url, "-v", *arguments, stderr=self.log, **options)
 
     def command(self, *arguments, url=None):
-        return [worker_support.WORKER, *arguments]
+        return [WORKER, *arguments]
 
     def said(self):
         """The worker's messages since the last outage began."""
@@ -328,7 +325,7 @@ class Outages(OwnBrokerCase):
         for _ in range(3):
             self.go()
             self.until_back()
-        status = [worker_support.WORKER.removesuffix("-worker"), "status", "--url", self.node.url, "--json", self.queue]
+        status = [TASKWIRE, "status", "--url", self.node.url, "--json", self.queue]
         until(lambda: b'"ready":0,"running":0,"prefetched":0' in subprocess.check_output(status), "the last body")
         out = self.drained(process)
         self.assertEqual({int(line) for line in out.split()}, set(range(1000)))
@@ -411,6 +408,4 @@ class Outages(OwnBrokerCase):
 
 
 if __name__ == "__main__":
-    producer, worker, broker_sh, FAULT_PROXY = sys.argv[1:5]
-    worker_support.use(producer, worker, "", broker_sh)
-    unittest.main(argv=[sys.argv[0], *sys.argv[5:]], verbosity=2)
+    worker_support.main()

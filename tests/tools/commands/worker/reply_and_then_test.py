@@ -1,7 +1,4 @@
-"""worker --reply and --then, which publish the output of a command.
-
-Usage: reply_and_then_test.py PRODUCER WORKER BROKER_SH BROKER_DIR
-"""
+"""worker --reply and --then, which publish the output of a command."""
 import sys
 
 import worker_support

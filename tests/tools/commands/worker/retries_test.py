@@ -1,27 +1,21 @@
 #!/usr/bin/env python3
-"""What becomes of tasks that fail: taskwire-worker tries them again, and loses none.
-
-Usage: retries_test.py PRODUCER WORKER BROKER_SH BROKER_DIR
-"""
+"""What becomes of tasks that fail: taskwire-worker tries them again, and loses none."""
 import os
 import signal
-import subprocess
-import sys
 import time
-import unittest
 
 import pika
 
 import worker_support
+from harness.broker import shared_broker
+from harness.long_form import LONG
 from worker_support import Gate, WorkerCase, until
 
-LONG = os.environ.get("TASKWIRE_TEST_LONG") == "1"
 FAIL_TWICE = 'echo $TASK_ID $TASK_ATTEMPT; [ $TASK_ATTEMPT = 3 ]'
 
 
 def ctl(*arguments):
-    return subprocess.run([BROKER_SH, "ctl", FOLDER, "-q", *arguments], check=True, text=True,
-                          stdout=subprocess.PIPE, stderr=subprocess.DEVNULL).stdout
+    return shared_broker.do("ctl", "-q", *arguments)
 
 
 class RetryCase(WorkerCase):
@@ -373,8 +367,4 @@ class BrokenDeploy(RetryCase):
 
 
 if __name__ == "__main__":
-    producer, worker, BROKER_SH, FOLDER = sys.argv[1:5]
-    url = subprocess.run([BROKER_SH, "url", FOLDER], check=True, stdout=subprocess.PIPE,
-                         text=True).stdout.strip()
-    worker_support.use(producer, worker, url)
-    unittest.main(argv=[sys.argv[0], *sys.argv[5:]], verbosity=2)
+    worker_support.main()

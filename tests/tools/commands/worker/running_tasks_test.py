@@ -1,19 +1,15 @@
 #!/usr/bin/env python3
-"""taskwire-worker on a real broker: it runs every task once, and keeps failed ones.
-
-Usage: running_tasks_test.py PRODUCER WORKER BROKER_SH BROKER_DIR
-"""
+"""taskwire-worker on a real broker: it runs every task once, and keeps failed ones."""
 import json
 import os
 import shutil
 import signal
 import subprocess
-import sys
-import unittest
 
 import pika
 
 import worker_support
+from harness.paths import PRODUCER
 from worker_support import Gate, WorkerCase, until, until_childless
 
 
@@ -21,7 +17,7 @@ class Bodies(WorkerCase):
     def test_every_line_arrives_once(self):
         count = 10_000 if os.environ.get("TASKWIRE_SANITIZE") else 100_000  # such builds are much slower
         lines = "".join(f"{n}\n" for n in range(count))
-        subprocess.run([worker_support.PRODUCER, "-q", "--url", self.broker, "--create",
+        subprocess.run([PRODUCER, "-q", "--url", self.broker, "--create",
                         self.queue], input=lines, text=True, check=True, timeout=60)
         out, err = self.work("--exit-when-empty", "-j", "2", self.queue)
         # Not assertEqual, which would take hours for the differences of such lists.
@@ -107,7 +103,7 @@ class Commands(WorkerCase):
 
     def test_the_broker_s_url_is_passed_on_if_that_is_wanted(self):
         self.given(b"task")
-        self.work("--once", "--pass-url", self.queue, worker_support.PRODUCER, "-q", self.queue,
+        self.work("--once", "--pass-url", self.queue, PRODUCER, "-q", self.queue,
                   "{}, again")
         self.assertEqual(self.take()[2], b"task, again")
 
@@ -392,8 +388,4 @@ class Failures(WorkerCase):
 
 
 if __name__ == "__main__":
-    producer, worker, broker_sh, directory = sys.argv[1:5]
-    url = subprocess.run([broker_sh, "url", directory], check=True, stdout=subprocess.PIPE,
-                         text=True).stdout.strip()
-    worker_support.use(producer, worker, url)
-    unittest.main(argv=[sys.argv[0], *sys.argv[5:]], verbosity=2)
+    worker_support.main()

@@ -1,8 +1,5 @@
 #!/usr/bin/env python3
-"""--shared-jobs, --shared-rate, --shared-burst and --shared-limit. tests/chaos/shared_limits.py adds broker faults.
-
-Usage: shared_limits_test.py PRODUCER WORKER BROKER_SH BROKER_DIR
-"""
+"""--shared-jobs, --shared-rate, --shared-burst and --shared-limit. tests/chaos/shared_limits.py adds broker faults."""
 import json
 import os
 import shlex

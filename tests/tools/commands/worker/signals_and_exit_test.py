@@ -1,16 +1,10 @@
 #!/usr/bin/env python3
-"""How taskwire-worker ends: signals, limits, and its messages when the broker refuses.
-
-Usage: signals_and_exit_test.py PRODUCER WORKER BROKER_SH BROKER_DIR
-"""
+"""How taskwire-worker ends: signals, limits, and its messages when the broker refuses."""
 import os
 import pty
 import signal
-import subprocess
-import sys
 import termios
 import time
-import unittest
 
 import pika
 
@@ -371,8 +365,4 @@ class Terminal(WorkerCase):
 
 
 if __name__ == "__main__":
-    producer, worker, broker_sh, directory = sys.argv[1:5]
-    url = subprocess.run([broker_sh, "url", directory], check=True, stdout=subprocess.PIPE,
-                         text=True).stdout.strip()
-    worker_support.use(producer, worker, url)
-    unittest.main(argv=[sys.argv[0], *sys.argv[5:]], verbosity=2)
+    worker_support.main()

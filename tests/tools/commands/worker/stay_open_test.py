@@ -1,8 +1,5 @@
 #!/usr/bin/env python3
-"""taskwire worker --stay-open: the protocol, recycling and prefetch, and children that misbehave.
-
-Usage: stay_open_test.py PRODUCER WORKER BROKER_SH BROKER_DIR
-"""
+"""taskwire worker --stay-open: the protocol, recycling and prefetch, and children that misbehave."""
 import json
 import os
 import re
@@ -13,10 +10,10 @@ import time
 
 import signals
 import worker_support
+from harness.paths import PRODUCER, WORKER
+from harness.process import is_running
 from stay_open_support import DONE, StayOpenCase, loop
 from worker_support import Gate, children_of, until
-
-from chaos_support import is_running  # found by worker_support
 
 
 def python(statements, before=""):
@@ -326,7 +323,7 @@ class Observability(StayOpenCase):
         parent = "00-" + "a" * 32 + "-" + "b" * 16 + "-01"
         self.declare()
         for value in (parent, "not a context"):
-            subprocess.run([worker_support.PRODUCER, "-qu", self.broker, self.queue, "task"], check=True,
+            subprocess.run([PRODUCER, "-qu", self.broker, self.queue, "task"], check=True,
                            env={**os.environ, "TRACEPARENT": value, "TRACESTATE": "k=v"})
         out, _ = self.work("--exit-when-empty", self.queue, "--shell", 'echo "$TRACEPARENT $TRACESTATE"')
         self.assertEqual(out.decode(), f"{parent} k=v\n \n")
@@ -336,7 +333,7 @@ class Observability(StayOpenCase):
         invalid = [parent.replace("a", "0"), parent.replace("b", "0"), "ff" + parent[2:], parent + "-more"]
         self.declare()
         for value in invalid:
-            subprocess.run([worker_support.PRODUCER, "-qu", self.broker, self.queue, "task"], check=True,
+            subprocess.run([PRODUCER, "-qu", self.broker, self.queue, "task"], check=True,
                            env={**os.environ, "TRACEPARENT": value})
             self.assertNotIn("traceparent", self.take()[1].headers or {})
         for headers in ({"traceparent": parent}, {"tracestate": "k=v"},
@@ -353,7 +350,7 @@ class Observability(StayOpenCase):
         self.launch("--health", socket, *loop(DONE))
 
         def metrics():
-            return subprocess.run([worker_support.WORKER, "check", f"unix:{socket}:/metrics"], capture_output=True,
+            return subprocess.run([WORKER, "check", f"unix:{socket}:/metrics"], capture_output=True,
                                   text=True).stdout
 
         until(lambda: 'outcome="done"} 2' in metrics(), "both tasks")

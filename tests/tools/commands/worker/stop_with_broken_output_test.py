@@ -1,8 +1,5 @@
 #!/usr/bin/env python3
-"""Every stop of taskwire-worker ends, whatever has happened to its stdout and stderr.
-
-Usage: stop_with_broken_output_test.py PRODUCER WORKER BROKER_SH BROKER_DIR
-"""
+"""Every stop of taskwire-worker ends, whatever has happened to its stdout and stderr."""
 import concurrent.futures
 import contextlib
 import ctypes

@@ -1,8 +1,5 @@
 #!/usr/bin/env python3
-"""The systemd unit: its command line against a broker, its settings, and its generator.
-
-Usage: systemd_unit_test.py PRODUCER WORKER BROKER_SH BROKER_DIR
-"""
+"""The systemd unit: its command line against a broker, its settings, and its generator."""
 import os
 import pathlib
 import re
@@ -10,9 +7,10 @@ import socket
 import subprocess
 
 import worker_support
+from harness.paths import TOOLS, WORKER
+from harness.process import spawn
 from worker_support import Gate, PATIENCE_S, ProcessCase, WorkerCase
 
-TOOLS = pathlib.Path(__file__).resolve().parents[4] / "tools"
 UNIT = (TOOLS / "packaging/taskwire-worker@.service").read_text()
 
 
@@ -37,11 +35,9 @@ class CommandLine(WorkerCase):
             return re.sub(r"/etc/taskwire|%S", str(folder), word).replace("%i", instance)
 
         variables.update(expand(each).split("=", 1) for each in (*setting("Environment"), *override))
-        process = subprocess.Popen([worker_support.WORKER, *map(expand, setting("ExecStart")[1:])],
-                                   env={"PATH": os.environ["PATH"], **variables}, stdin=subprocess.DEVNULL,
-                                   stdout=subprocess.PIPE, stderr=subprocess.PIPE)
-        self.addCleanup(self.end, process)
-        return process
+        return spawn(self, [WORKER, *map(expand, setting("ExecStart")[1:])],
+                     env={"PATH": os.environ["PATH"], **variables}, stdin=subprocess.DEVNULL,
+                     stdout=subprocess.PIPE, stderr=subprocess.PIPE)
 
     def test_without_a_command_no_task_is_taken(self):
         self.given(b"1", b"2")

@@ -1,26 +1,22 @@
 #!/usr/bin/env python3
 """taskwire-worker with a broker that does not answer: its queue has no majority, or it hangs.
 
-Usage: unresponsive_broker_test.py PRODUCER WORKER BROKER_SH
 It has a cluster of its own, and stops nodes of it.
 """
 import signal
-import sys
 import time
-import unittest
 
 import worker_support
 from worker_support import Gate, OwnBrokerCase
 
-from chaos_support import Broker  # found by worker_support
-
 
 class Silence(OwnBrokerCase):
+    node_count = 2
+
     @classmethod
     def setUpClass(cls):
         super().setUpClass()
-        cls.second = Broker(worker_support.BROKER_SH, f"{cls.node.folder}-second", cls.node)
-        cls.addClassCleanup(cls.second.do, "stop")
+        cls.second = cls.peers[0]
 
     def setUp(self):
         super().setUp()
@@ -52,5 +48,4 @@ class Silence(OwnBrokerCase):
 
 
 if __name__ == "__main__":
-    worker_support.use(*sys.argv[1:3], "", sys.argv[3])
-    unittest.main(argv=[sys.argv[0], *sys.argv[4:]], verbosity=2)
+    worker_support.main()

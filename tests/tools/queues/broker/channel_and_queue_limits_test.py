@@ -1,20 +1,16 @@
 #!/usr/bin/env python3
-"""taskwire-worker where a broker allows few queues, channels and connections, and with streams.
-
-Usage: channel_and_queue_limits_test.py PRODUCER WORKER BROKER_SH BROKER_DIR
-"""
+"""taskwire-worker where a broker allows few queues, channels and connections, and with streams."""
 import json
-import os
 import signal
 import subprocess
-import sys
 import time
-import unittest
 import uuid
 
 import pika
 
 import worker_support
+from harness.broker import shared_broker
+from harness.paths import BROKER_DIR, BROKER_SH, PRODUCER, TASKWIRE
 from renumbering_proxy import with_all_channels_counted
 from worker_support import Gate, ProcessCase, WorkerCase, until
 
@@ -54,28 +50,29 @@ class Limits(ProcessCase):
     @classmethod
     def setUpClass(cls):
         cls.name = "limits-" + uuid.uuid4().hex[:8]
-        subprocess.run([BROKER_SH, "ctl", FOLDER, "eval", SETUP % cls.name], check=True,
+        subprocess.run([BROKER_SH, "ctl", BROKER_DIR, "eval", SETUP % cls.name], check=True,
                        stdout=subprocess.DEVNULL, timeout=300)
 
     def setUp(self):
         super().setUp()
+        self.broker = shared_broker.url
         self.host = with_all_channels_counted(self, self.broker).partition("@")[2]
 
     def url_of(self, user="", vhost=""):
         return f"amqp://{self.name}{user}:pw@{self.host}{self.name}{vhost}"
 
     def produce(self, *arguments, vhost="", expect=0):
-        done = subprocess.run([worker_support.PRODUCER, "--url", self.url_of(vhost=vhost), "--create",
+        done = subprocess.run([PRODUCER, "--url", self.url_of(vhost=vhost), "--create",
                                *arguments], capture_output=True, text=True, timeout=60)
         self.assertEqual(done.returncode, expect, done.stderr)
         return done.stderr
 
     def limit_channels(self, user, count):
-        subprocess.run([BROKER_SH, "ctl", FOLDER, "set_user_limits", self.name + user,
+        subprocess.run([BROKER_SH, "ctl", BROKER_DIR, "set_user_limits", self.name + user,
                         json.dumps({"max-channels": count})], check=True, stdout=subprocess.DEVNULL, timeout=300)
 
     def status(self, queue):
-        return subprocess.check_output([os.path.join(os.path.dirname(worker_support.WORKER), "taskwire"), "status",
+        return subprocess.check_output([TASKWIRE, "status",
                                         "--json", "--url", self.url_of(vhost="-roomy"), queue], text=True, timeout=60)
 
     def test_a_worker_needs_no_more_than_the_manual_says(self):
@@ -207,7 +204,7 @@ class Limits(ProcessCase):
         self.assertIn("no more than 2 channels, and this worker needs 5", err)
 
     def test_the_queue_of_the_roll_call_makes_room_for_a_retry_queue(self):
-        subprocess.run([BROKER_SH, "ctl", FOLDER, "eval", SETUP % (self.name + "-own")], check=True,
+        subprocess.run([BROKER_SH, "ctl", BROKER_DIR, "eval", SETUP % (self.name + "-own")], check=True,
                        stdout=subprocess.DEVNULL, timeout=300)
         self.name += "-own"
         self.produce("other", "1")
@@ -237,7 +234,4 @@ class Streams(WorkerCase):
 
 
 if __name__ == "__main__":
-    producer, worker, BROKER_SH, FOLDER = sys.argv[1:5]
-    worker_support.use(producer, worker, subprocess.check_output([BROKER_SH, "url", FOLDER],
-                                                                 text=True).strip())
-    unittest.main(argv=[sys.argv[0], *sys.argv[5:]], verbosity=2)
+    worker_support.main()

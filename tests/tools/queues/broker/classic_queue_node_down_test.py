@@ -1,13 +1,8 @@
 #!/usr/bin/env python3
 """The tools on a cluster of three nodes, while the node of their queue is down: a classic queue is
-on one node only.
-
-Usage: classic_queue_node_down_test.py PRODUCER WORKER BROKER_SH
-"""
+on one node only."""
 import os
 import signal
-import sys
-import unittest
 
 import pika
 
@@ -174,5 +169,4 @@ class NodeDown(HomeCase):
 
 
 if __name__ == "__main__":
-    worker_support.use(*sys.argv[1:3], "", sys.argv[3])
-    unittest.main(argv=[sys.argv[0], *sys.argv[4:]], verbosity=2)
+    worker_support.main()

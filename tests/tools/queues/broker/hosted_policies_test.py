@@ -1,8 +1,6 @@
 #!/usr/bin/env python3
 """Policies that hosts put over queues: no task is lost without a word.
 
-Usage: hosted_policies_test.py PRODUCER WORKER BROKER_SH
-
 Each key is tried over each queue of a work queue, as a user policy, and over all of them as an
 operator policy. Some tasks succeed at their second attempt, others never. Then each is done, or in
 one of the queues, or `topology --api-url` reports the policy.
@@ -12,16 +10,15 @@ import json
 import os
 import re
 import subprocess
-import sys
 import tempfile
 import time
-import unittest
 import uuid
 
 import pika
 
 import worker_support
 from api_support import ApiCase
+from harness.paths import WORKER
 from worker_support import PATIENCE_S
 
 NAME = "policies-" + uuid.uuid4().hex[:8]
@@ -67,7 +64,7 @@ def definitions():
 
 
 def run_worker(*arguments):
-    return subprocess.run([worker_support.WORKER, *arguments], stdin=subprocess.DEVNULL,
+    return subprocess.run([WORKER, *arguments], stdin=subprocess.DEVNULL,
                           capture_output=True, text=True, timeout=PATIENCE_S, check=False,
                           env={**os.environ, "AMQP_URL": Policies.url})
 
@@ -207,5 +204,4 @@ class Policies(ApiCase):
 
 
 if __name__ == "__main__":
-    worker_support.use(*sys.argv[1:3], "", sys.argv[3])
-    unittest.main(argv=[sys.argv[0], *sys.argv[4:]], verbosity=2)
+    worker_support.main()

@@ -1,24 +1,20 @@
 #!/usr/bin/env python3
-"""Both tools against hostile servers: their output, exit status and memory.
-
-Usage: hostile_servers_test.py PRODUCER WORKER
-"""
+"""Both tools against hostile servers: their output, exit status and memory."""
 import itertools
 import os
 import re
 import struct
 import subprocess
-import sys
 import tempfile
 import threading
 import time
 import unittest
 
+from harness.paths import PRODUCER, WORKER
 from scripted_broker import (ACK, BLOCKED, CHANNEL_CLOSE, CLOSE, CONSUME, DECLARE, DECLARE_OK, DELIVER,
                              OPEN, PUBLISH, RETURN, SAID, START_OK, Server, closing, content,
                              delivery, frame, method, short)
 
-PRODUCER, WORKER = sys.argv[1:3]
 PATIENCE_S = 100
 MEMORY_MAX_KIB = 96 * 1024
 
@@ -246,4 +242,4 @@ class Flood(HostileCase):
 
 
 if __name__ == "__main__":
-    unittest.main(argv=[sys.argv[0], "-v", *sys.argv[3:]])
+    unittest.main(verbosity=2)

@@ -1,7 +1,6 @@
 #!/usr/bin/env python3
 """A worker, a scheduler and producer --wait while the password or the token in --url-file changes.
 
-Usage: password_rotation_test.py PRODUCER WORKER BROKER_SH BROKER_DIR
 $ROTATION_COUNT sets the number of changes.
 """
 import base64

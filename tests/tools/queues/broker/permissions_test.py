@@ -1,16 +1,12 @@
 #!/usr/bin/env python3
-"""taskwire-worker for users with few rights.
-
-Usage: permissions_test.py PRODUCER WORKER BROKER_SH BROKER_DIR
-"""
+"""taskwire-worker for users with few rights."""
 import os
 import re
 import signal
 import subprocess
-import sys
-import unittest
 
 import worker_support
+from harness.paths import BROKER_DIR, BROKER_SH, PRODUCER, TASKWIRE, WORKER
 from worker_support import Gate, WorkerCase, until
 
 USER = "limited"
@@ -20,7 +16,7 @@ class RightsCase(WorkerCase):
     def allow(self, configure, write, read):
         """Connects from now on as a user with these rights: patterns of names."""
         rights = ", ".join(f'<<"{each}">>' for each in (configure, write, read))
-        subprocess.run([BROKER_SH, "ctl", FOLDER, "-q", "eval", f"""
+        subprocess.run([BROKER_SH, "ctl", BROKER_DIR, "-q", "eval", f"""
             catch rabbit_auth_backend_internal:add_user(<<"{USER}">>, <<"secret">>, <<"test">>),
             rabbit_auth_backend_internal:set_permissions(<<"{USER}">>, <<"/">>, {rights},
                 <<"test">>).""".replace("\\", "\\\\")], check=True, stdout=subprocess.DEVNULL)
@@ -39,15 +35,15 @@ class Printed(RightsCase):
 
     def obey(self, script):
         """An administrator runs it, with the line that is a comment."""
-        ctl = f'rabbitmqctl() {{ "{BROKER_SH}" ctl "{FOLDER}" "$@" </dev/null; }}\n'
+        ctl = f'rabbitmqctl() {{ "{BROKER_SH}" ctl "{BROKER_DIR}" "$@" </dev/null; }}\n'
         subprocess.run(["sh", "-euc", ctl + re.sub("(?m)^# rabbitmqctl", "rabbitmqctl", script)],
-                       check=True, env={**os.environ, "TMPDIR": FOLDER}, stdout=subprocess.DEVNULL)
+                       check=True, env={**os.environ, "TMPDIR": BROKER_DIR}, stdout=subprocess.DEVNULL)
         until(lambda: self.exists(self.rung(86_400_000)), "the import")
 
     def test_every_function_works(self):
         signal.alarm(8 * worker_support.PATIENCE_S)  # rabbitmqctl is slow on a busy machine
         self.allow("^$", "^$", "^$")
-        self.obey(self.tool(worker_support.WORKER, "topology", self.queue, "--print", "ctl"))
+        self.obey(self.tool(WORKER, "topology", self.queue, "--print", "ctl"))
         self.runs_a_batch()
         self.keeps_failed_tasks()
         self.inspects_and_steers()
@@ -65,17 +61,17 @@ class Printed(RightsCase):
                                (".*", "read permission for exchange")):
             self.allow("^$", write, "^$")
             with self.assertRaises(subprocess.CalledProcessError) as refusal:
-                self.tool(worker_support.PRODUCER, "--create", *bind)
+                self.tool(PRODUCER, "--create", *bind)
             self.assertEqual(refusal.exception.returncode, 77)
             self.assertIn(missing, refusal.exception.stderr)
-        self.obey(self.tool(worker_support.WORKER, "topology", *bind, "--print", "ctl"))
+        self.obey(self.tool(WORKER, "topology", *bind, "--print", "ctl"))
         until(lambda: self.channel.basic_publish("amq.topic", self.queue, b"") or self.count(),
               "the imported binding")
-        self.tool(worker_support.PRODUCER, "--create", *bind)
+        self.tool(PRODUCER, "--create", *bind)
 
     def runs_a_batch(self):
-        self.tool(worker_support.PRODUCER, self.queue, "now")
-        self.tool(worker_support.PRODUCER, "--delay", "1s", self.queue, "later")
+        self.tool(PRODUCER, self.queue, "now")
+        self.tool(PRODUCER, "--delay", "1s", self.queue, "later")
         out, err = self.work("--exit-when-empty", "--retry", "1s", self.queue, "--shell",
                              "echo $(cat) $TASK_ATTEMPT; [ $TASK_ATTEMPT = 2 ]")
         self.assertEqual(sorted(out.decode().splitlines()),
@@ -83,16 +79,15 @@ class Printed(RightsCase):
         self.assertIn("2 ok, 2 retried, 0 failed", err)
 
     def keeps_failed_tasks(self):
-        self.tool(worker_support.PRODUCER, self.queue, "task")
+        self.tool(PRODUCER, self.queue, "task")
         self.work("--once", "--retry", "none", self.queue, "false", expect=1)
-        self.assertIn("exit status 1", self.tool(worker_support.WORKER, "failed", self.queue))
-        self.tool(worker_support.WORKER, "failed", self.queue, "retry", "all")
+        self.assertIn("exit status 1", self.tool(WORKER, "failed", self.queue))
+        self.tool(WORKER, "failed", self.queue, "retry", "all")
         self.work("--once", self.queue, "true")
 
     def schedules_a_run(self):
-        taskwire = os.path.join(os.path.dirname(worker_support.WORKER), "taskwire")
         self.addCleanup(self.channel.queue_delete, self.queue + ".schedule")
-        scheduler = subprocess.Popen([taskwire, "schedule", "--url", self.broker, "@every 1s", self.queue],
+        scheduler = subprocess.Popen([TASKWIRE, "schedule", "--url", self.broker, "@every 1s", self.queue],
                                      stderr=subprocess.PIPE)
         self.addCleanup(self.end, scheduler)
         self.hear(scheduler, "published")
@@ -100,45 +95,42 @@ class Printed(RightsCase):
         scheduler.communicate()
 
     def inspects_and_steers(self):
-        taskwire = os.path.join(os.path.dirname(worker_support.WORKER), "taskwire")
-        self.tool(taskwire, "pause", self.queue)
-        self.tool(taskwire, "producer", self.queue, "held", "a", "b")  # the worker must keep a consumer
+        self.tool(TASKWIRE, "pause", self.queue)
+        self.tool(TASKWIRE, "producer", self.queue, "held", "a", "b")  # the worker must keep a consumer
         worker = self.start(self.queue, "true")
-        until(lambda: "is paused" in self.tool(taskwire, "status", self.queue), "the worker's answer")
+        until(lambda: "is paused" in self.tool(TASKWIRE, "status", self.queue), "the worker's answer")
         self.until_count(2)
-        self.assertIn("ready 2", self.tool(taskwire, "top", "-n", "1", self.queue))
-        self.assertEqual(self.tool(taskwire, "peek", "--json", self.queue).count("\n"), 2)
-        self.tool(taskwire, "move", "-n", "1", self.queue, self.failed)
+        self.assertIn("ready 2", self.tool(TASKWIRE, "top", "-n", "1", self.queue))
+        self.assertEqual(self.tool(TASKWIRE, "peek", "--json", self.queue).count("\n"), 2)
+        self.tool(TASKWIRE, "move", "-n", "1", self.queue, self.failed)
         worker.terminate()
         self.assertIn("0 ok", self.finish(worker, 0)[1])
-        self.tool(taskwire, "purge", "--all", "-y", self.queue)
-        self.tool(taskwire, "resume", self.queue)
+        self.tool(TASKWIRE, "purge", "--all", "-y", self.queue)
+        self.tool(TASKWIRE, "resume", self.queue)
 
     def test_a_command_names_the_permission_that_it_lacks(self):
-        taskwire = os.path.join(os.path.dirname(worker_support.WORKER), "taskwire")
         self.given(b"task")
         self.allow("^$", f"^{self.queue}$", "^$")
         for arguments, missing in ((["pause"], "configure"), (["resume"], "configure"), (["peek"], "read"),
                                    (["purge", "-y"], "read"), (["move", self.queue, "--to-url", self.broker], "read")):
             with self.subTest(arguments[0]), self.assertRaises(subprocess.CalledProcessError) as refusal:
-                self.tool(taskwire, *arguments, self.queue)
+                self.tool(TASKWIRE, *arguments, self.queue)
             self.assertEqual(refusal.exception.returncode, 77, refusal.exception.stderr)
             self.assertIn(f"{missing} permission", refusal.exception.stderr)
         self.assertEqual(self.count(), 1)
 
     def test_a_reader_can_wait_but_not_delete(self):
-        taskwire = os.path.join(os.path.dirname(worker_support.WORKER), "taskwire")
         self.declare()
         self.allow("^$", "^$", ".*")
-        self.tool(taskwire, "wait", self.queue)
+        self.tool(TASKWIRE, "wait", self.queue)
         self.publish(b"task")
         with self.assertRaises(subprocess.CalledProcessError) as refusal:
-            self.tool(taskwire, "delete", "-y", self.queue)
+            self.tool(TASKWIRE, "delete", "-y", self.queue)
         self.assertEqual((refusal.exception.returncode, self.count()), (77, 1))
 
     def takes_a_lease(self):
         gate = Gate(self.folder.name)
-        self.tool(worker_support.PRODUCER, self.queue, "task")
+        self.tool(PRODUCER, self.queue, "task")
         process = self.start("-v", "--ack-deadline", "1s", "--lease", "5s", self.queue, "--shell",
                              gate.shell())
         gate.await_begun()
@@ -188,7 +180,4 @@ class Missing(RightsCase):
 
 
 if __name__ == "__main__":
-    producer, worker, BROKER_SH, FOLDER = sys.argv[1:5]
-    worker_support.use(producer, worker, subprocess.check_output([BROKER_SH, "url", FOLDER],
-                                                                 text=True).strip())
-    unittest.main(argv=[sys.argv[0], *sys.argv[5:]], verbosity=2)
+    worker_support.main()

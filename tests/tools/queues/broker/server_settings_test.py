@@ -1,8 +1,5 @@
 #!/usr/bin/env python3
-"""What the tools do under settings of the whole broker, and what its monitoring sees of them.
-
-Usage: server_settings_test.py PRODUCER WORKER BROKER_SH BROKER_DIR
-"""
+"""What the tools do under settings of the whole broker, and what its monitoring sees of them."""
 import re
 import subprocess
 

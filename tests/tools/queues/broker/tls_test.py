@@ -1,20 +1,12 @@
 #!/usr/bin/env python3
-"""Both tools over TLS, against a real broker: successes, and the messages for failures.
-
-Usage: tls_test.py PRODUCER WORKER BROKER_SH BROKER_DIR CERTIFICATES_DIR
-"""
+"""Both tools over TLS, against a real broker: successes, and the messages for failures."""
 import os
 import subprocess
-import sys
 import unittest
 import uuid
 
-PRODUCER, WORKER, BROKER_SH, BROKER_DIR, CERTIFICATES = sys.argv[1:6]
-
-
-def broker(command, *arguments):
-    return subprocess.run([BROKER_SH, command, BROKER_DIR, *arguments], check=True, text=True,
-                          stdout=subprocess.PIPE, timeout=180).stdout.strip()
+from harness.broker import shared_broker
+from harness.paths import CERTIFICATES, PRODUCER, WORKER
 
 
 def certificate(name):
@@ -24,9 +16,9 @@ def certificate(name):
 class Tls(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.plain = broker("url")
+        cls.plain = shared_broker.url
         # Without the URL's certificate parameters: the tests set options instead.
-        cls.url = broker("tls-url").split("?")[0]
+        cls.url = shared_broker.do("tls-url").split("?")[0]
 
     def setUp(self):
         self.queue = "tls-" + uuid.uuid4().hex[:12]
@@ -49,9 +41,9 @@ class Tls(unittest.TestCase):
         self.assertEqual(out, "a task\n")
 
     def test_a_certificate_is_the_login(self):
-        broker("ctl", "-q", "add_user", "taskwire-client", "unused")
-        self.addCleanup(broker, "ctl", "-q", "delete_user", "taskwire-client")
-        broker("ctl", "-q", "set_permissions", "taskwire-client", ".*", ".*", ".*")
+        shared_broker.do("ctl", "-q", "add_user", "taskwire-client", "unused")
+        self.addCleanup(shared_broker.do, "ctl", "-q", "delete_user", "taskwire-client")
+        shared_broker.do("ctl", "-q", "set_permissions", "taskwire-client", ".*", ".*", ".*")
         url = self.url.replace("guest:guest@", "") + "?auth_mechanism=EXTERNAL"
         options = ["--cacert", certificate("ca.pem"), "--cert", certificate("client.pem"),
                    "--key", certificate("client-encrypted.key")]
@@ -106,4 +98,4 @@ class Tls(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    unittest.main(argv=[sys.argv[0]], verbosity=2)
+    unittest.main(verbosity=2)

@@ -1,8 +1,5 @@
 #!/usr/bin/env python3
-"""Selecting tasks with --id, --match and similar options works alike in peek, move, failed and cancel.
-
-Usage: task_selection_test.py PRODUCER WORKER BROKER_SH BROKER_DIR
-"""
+"""Selecting tasks with --id, --match and similar options works alike in peek, move, failed and cancel."""
 import json
 import os
 import subprocess

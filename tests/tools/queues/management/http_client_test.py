@@ -1,8 +1,5 @@
 #!/usr/bin/env python3
-"""The HTTP client behind --api-url, against the management plugin and against servers that misbehave.
-
-Usage: http_client_test.py PRODUCER WORKER BROKER_SH CERTIFICATES
-"""
+"""The HTTP client behind --api-url, against the management plugin and against servers that misbehave."""
 import base64
 import contextlib
 import itertools
@@ -12,7 +9,6 @@ import pathlib
 import socketserver
 import ssl
 import subprocess
-import sys
 import threading
 import unittest
 import unittest.mock
@@ -22,6 +18,7 @@ import pika
 
 import worker_support
 from api_support import ApiCase
+from harness.paths import BROKER_SH, CERTIFICATES
 from worker_support import PATIENCE_S, until
 
 OK = b"HTTP/1.1 200 OK\r\n\r\n"
@@ -30,7 +27,7 @@ OK = b"HTTP/1.1 200 OK\r\n\r\n"
 class Client(ApiCase):
     @classmethod
     def setUpClass(cls):
-        port = int(subprocess.check_output([worker_support.BROKER_SH, "free-port"]))
+        port = int(subprocess.check_output([BROKER_SH, "free-port"]))
         cls.https_url = f"https://127.0.0.1:{port}"
         cls.conf = "\n".join("management.ssl." + each for each in (
             "ip = 127.0.0.1", f"port = {port}", f"cacertfile = {CERTIFICATES}/ca.pem",
@@ -209,6 +206,4 @@ class Client(ApiCase):
 
 
 if __name__ == "__main__":
-    CERTIFICATES = os.path.abspath(sys.argv[4])
-    worker_support.use(*sys.argv[1:3], "", sys.argv[3])
-    unittest.main(argv=[sys.argv[0], *sys.argv[5:]], verbosity=2)
+    worker_support.main()

@@ -1,6 +1,5 @@
 """status, top, wait, purge, move, delete and producer --wait with the management API.
 
-Usage: queue_listing_test.py PRODUCER WORKER BROKER_SH BROKER_DIR
 The long form lists 1,200 queues, awaits a retry of 77 s, and also runs with the metrics collector.
 """
 import json
@@ -15,6 +14,8 @@ import pika
 
 import worker_support
 from api_support import ApiCase
+from harness.broker import shared_broker
+from harness.process import spawn
 from worker_support import PATIENCE_S
 
 IS_LONG = os.environ.get("TASKWIRE_TEST_LONG") == "1"
@@ -27,10 +28,8 @@ class Listing(ApiCase):
         return self.taskwire(*arguments, "--api-url", self.api_url, **options)
 
     def start_with_api(self, *arguments):
-        process = subprocess.Popen(self.program(*arguments, "--api-url", self.api_url), stdout=subprocess.PIPE,
-                                   stderr=subprocess.PIPE)
-        self.addCleanup(self.end, process)
-        return process
+        return spawn(self, self.program(*arguments, "--api-url", self.api_url), stdout=subprocess.PIPE,
+                     stderr=subprocess.PIPE)
 
     def leave_retry(self, delay):
         self.produce("task")
@@ -126,7 +125,7 @@ class Listing(ApiCase):
 
     def test_move_does_not_trust_another_cluster_with_the_same_name_and_queues(self):
         self.produce()
-        self.broker = worker_support.URL
+        self.broker = shared_broker.url
         with pika.BlockingConnection(pika.URLParameters(self.broker)) as connection:
             self.addCleanup(self.http, "PUT", "cluster-name", self.http("GET", "cluster-name"))
             self.http("PUT", "cluster-name", {"name": connection._impl.server_properties["cluster_name"]})
@@ -175,7 +174,7 @@ class Listing(ApiCase):
         self.assertEqual(self.count(), 1)
 
     def test_the_api_of_another_broker_is_an_error(self):
-        self.broker = worker_support.URL
+        self.broker = shared_broker.url
         self.produce()
         self.addCleanup(self.taskwire, "delete", "-y", self.queue)
         self.assertIn(self.api_url, self.with_api("wait", self.queue, expect=78)[1])

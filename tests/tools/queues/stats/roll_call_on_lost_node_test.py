@@ -1,36 +1,27 @@
 #!/usr/bin/env python3
-"""The roll call and --exit-when-empty on a cluster of three nodes, of which one is lost.
-
-Usage: roll_call_on_lost_node_test.py PRODUCER WORKER BROKER_SH
-"""
+"""The roll call and --exit-when-empty on a cluster of three nodes, of which one is lost."""
 import pathlib
 import signal
 import socket
 import subprocess
-import sys
 import threading
-import unittest
 
 import pika
 
 import worker_support
 from admin_support import AdminCase
-from worker_support import Broker, OwnBrokerCase, until
+from harness.process import spawn
+from worker_support import OwnBrokerCase, until
 
 
 class LostNode(OwnBrokerCase, AdminCase):
     """The queue and the operating commands use the first node. Workers first connect to the node `lost`."""
+    node_count = 3
 
     @classmethod
     def setUpClass(cls):
         super().setUpClass()
-        _, cls.lost = cls.join("second"), cls.join("lost")
-
-    @classmethod
-    def join(cls, name):
-        node = Broker(worker_support.BROKER_SH, f"{cls.node.folder}-{name}", cls.node)
-        cls.addClassCleanup(node.do, "stop")
-        return node
+        _, cls.lost = cls.peers
 
     def setUp(self):
         super().setUp()
@@ -50,10 +41,7 @@ class LostNode(OwnBrokerCase, AdminCase):
     def spawn(self, *arguments, url=None):
         command = self.program(*arguments)
         command[3] = url or self.broker
-        process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.PIPE,
-                                   bufsize=0)
-        self.addCleanup(self.end, process)
-        return process
+        return spawn(self, command, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.PIPE, bufsize=0)
 
     def worker_on_lost_node(self, *arguments, login="guest:guest"):
         return self.spawn("worker", self.queue, *arguments,
@@ -189,5 +177,4 @@ class LostNode(OwnBrokerCase, AdminCase):
 
 
 if __name__ == "__main__":
-    worker_support.use(*sys.argv[1:3], "", sys.argv[3])
-    unittest.main(argv=[sys.argv[0], *sys.argv[4:]], verbosity=2)
+    worker_support.main()
