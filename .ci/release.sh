@@ -23,13 +23,14 @@ END
 
 for_each_step() { # for_each_step FUNCTION: calls FUNCTION NAME COMMAND...
     local group release
+    "$1" quickstart env -u AMQP_URL tools/quickstart.sh
     "$1" tests tests/run.sh
     for group in $(tests/run.sh --list-groups); do
         "$1" "$group" tests/run.sh --group "$group"
     done
-    "$1" tsan tests/run.sh --tsan
-    "$1" clang sh -c 'cmake --preset clang -DCMAKE_UNITY_BUILD=ON -DTASKWIRE_UNITY_TESTS=ON \
-               -DCMAKE_UNITY_BUILD_BATCH_SIZE=22 -DCMAKE_CXX_FLAGS_DEBUG=-O0 &&
+    "$1" tsan-default tests/run.sh --tsan
+    "$1" clang sh -c 'cmake --preset clang -DTASKWIRE_UNITY_BUILD=ON -DTASKWIRE_UNITY_TESTS=ON \
+               -DCMAKE_CXX_FLAGS_DEBUG=-O0 &&
                cmake --build --preset clang && ctest --preset clang -L fast --no-tests=error'
     for release in "${earlier_releases[@]}"; do
         "$1" "vs-${release%:*}" tests/everyday/run.py build/tests/tools/taskwire \
@@ -65,7 +66,7 @@ check_preconditions() {
     fi
 }
 
-print_step() { printf '%-14s %s\n' "$1" "${*:2}"; }
+print_step() { printf '%-18s %s\n' "$1" "${*:2}"; }
 
 run_step() { # run_step NAME COMMAND...
     local log=$logs/$1.log

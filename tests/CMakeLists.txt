@@ -22,7 +22,7 @@ else()
         lib/testing lib/loop lib/tutorials tools tools/interop tools/manual released)
     if(TASKWIRE_EXTRA_TESTS)
         list(APPEND folders proto/oracles bench chaos everyday package package/platforms
-            checks/tidy checks/mutations)
+            checks/tidy checks/mutations checks/runner)
     endif()
 endif()
 function(add_test_folder folder)

@@ -20,10 +20,11 @@ END
 build=$root/build/coverage
 
 measure() { # measure FOLDER TESTS REPORT-OPTION...
-    local folder=$1 tests=$2
+    local folder=$1 tests=$2 programs
     shift 2
     step build
-    quietly "$build/build.log" cmake --build "$build" --target "tests/$folder/all"
+    mapfile -t programs < <(cut -s -d ';' -f 1 "$build/test_programs/$folder"[-.]* | sort -u)
+    quietly "$build/build.log" cmake --build "$build" --target "${programs[@]}"
     step_done "tests of $folder"
     step test
     find "$build" -name '*.gcda' -delete

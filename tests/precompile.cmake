@@ -1,4 +1,4 @@
-# Precompiled headers for every target of the tools and the tests. They hide a missing #include, so
+# Precompiled headers for every target of the examples and the tests. They hide a missing #include, so
 # the group `release` builds without them.
 file(CONFIGURE OUTPUT precompiled.cpp CONTENT "")
 
@@ -16,8 +16,7 @@ add_precompiled_header(taskwire_client <taskwire/client.hpp> <asio/co_spawn.hpp>
     <asio/io_context.hpp> <asio/ip/tcp.hpp> <asio/steady_timer.hpp> <nlohmann/json.hpp>)
 
 # These link the client, but include none of Asio.
-set(without_asio taskwire_tools_scheduler taskwire_tools_input tools_scheduler_test simulate_tasks
-    replay_records test_oracles_rabbitmq)
+set(without_asio tools_scheduler_test replay_records test_oracles_rabbitmq)
 
 # Sets `result` to the targets that a target links, directly or not.
 function(linked_targets result target)
@@ -39,7 +38,6 @@ endfunction()
 
 function(use_precompiled_headers folder)
     get_property(targets DIRECTORY ${folder} PROPERTY BUILDSYSTEM_TARGETS)
-    list(FILTER targets EXCLUDE REGEX "_precompiled$|^taskwire-quickstart$|_unity$")
     foreach(target IN LISTS targets)
         linked_targets(linked ${target})
         if(taskwire_client IN_LIST linked AND NOT target IN_LIST without_asio)
@@ -54,6 +52,6 @@ function(use_precompiled_headers folder)
     endforeach()
 endfunction()
 
-foreach(folder IN ITEMS lib/examples tools tests fuzz)
+foreach(folder IN ITEMS lib/examples tests fuzz)
     use_precompiled_headers(${folder})
 endforeach()

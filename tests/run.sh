@@ -4,24 +4,29 @@ set -euo pipefail
 
 root=$(cd "$(dirname "$0")/.." && pwd)
 . "$root/tests/support/steps.sh"
+. "$root/tests/support/builds.sh"
 
 # The groups of the extra tier. CI always runs the first list, and one line of the second.
-constant_groups=(core rabbitmq-4.3)
+constant_groups=(core rabbitmq-4.3 tsan)
 rotation=(
-    'rabbitmq-3.10 fuzz'
+    'rabbitmq-4.3-slow'
     'asan'
+    'rabbitmq-4.0 fuzz'
     'release'
+    'rabbitmq-3.10'
+    'rabbitmq-4.3-slow'
     'chaos'
-    'rabbitmq-3.13 rabbitmq-4.2'
-    'rabbitmq-4.0'
+    'rabbitmq-4.2'
     'matrix'
+    'rabbitmq-3.13'
 )
-read -ra all_groups <<<"${constant_groups[*]} ${rotation[*]}"
+mapfile -t all_groups < <(xargs -n 1 <<<"${constant_groups[*]} ${rotation[*]}" | awk '!seen[$0]++')
+broker_versions=(3.10 3.13 4.0 4.2 4.3)
 
 usage() {
     cat <<END
-usage: tests/run.sh [--fast|--all|--extra|--group NAME|--rotation N] [--asan|--tsan] [--long]
-                    [CTEST-OPTION...]
+usage: tests/run.sh [--fast|--all|--extra|--group NAME|--rotation N] [OPTION...] [CTEST-OPTION...]
+       tests/run.sh [OPTION...] TEST [CASE] [-- ARGUMENT...]
 
 Installs the Debian packages that are missing, builds with warnings as errors, and runs the tests.
 Tests that need a broker start a private RabbitMQ; one that is already running is left alone.
@@ -35,18 +40,25 @@ Tests that need a broker start a private RabbitMQ; one that is already running i
   --list-groups print the names of the groups, and exit
   --rotation N  only the groups that CI runs after the default: ${constant_groups[*]}, and for N modulo ${#rotation[@]}:
 $(for turn in "${!rotation[@]}"; do printf '%18s  %s\n' "$turn" "${rotation[turn]}"; done)
+  TEST          only this test, of any tier: a C++ or Python file, or a name in ctest
+  CASE          only this doctest case or suite, or this Python class or method; * matches any text
+  ARGUMENT      goes to the test's program or script
 
+Options:
+  --broker VERSION
+                run TEST or the default tier on this RabbitMQ: ${broker_versions[*]}
   --asan        build with the address and undefined-behaviour sanitizers
   --tsan        build with the thread sanitizer
   --long        longer fuzzing, simulation and fault runs, with the extra tier on an optimised
                 build; implies --all unless you choose the tests
+  --record      without a TEST: write the times of the tests that pass into tests/times.txt
 
-Other options go to ctest: tests/run.sh --fast -R proto
+Without a TEST, other options go to ctest: tests/run.sh --fast -R proto
 END
 }
 
-declare -A sanitizers=([asan]='address,undefined' [tsan]=thread)
-tiers=() groups=() sanitizer='' ctest_options=() reruns_failed='' has_run=''
+tiers=() groups=() test_and_case=() test_arguments=() ctest_options=()
+sanitizer='' broker_version='' records_times='' reruns_failed='' has_run='' tested_build=''
 
 refuse() {
     echo "tests/run.sh: $* (see --help)" >&2
@@ -70,6 +82,11 @@ add_rotation() { # add_rotation N
     echo "tests/run.sh --rotation $1: ${constant_groups[*]} ${rotating[*]}"
 }
 
+set_broker() { # set_broker VERSION
+    is_in "$1" "${broker_versions[@]}" || refuse "--broker needs one of: ${broker_versions[*]}"
+    broker_version=$1
+}
+
 parse_options() {
     while (($# > 0)); do
         case $1 in
@@ -80,19 +97,20 @@ parse_options() {
         --rotation) add_rotation "${2:-}" && shift ;;
         --group=*) add_group "${1#*=}" ;;
         --rotation=*) add_rotation "${1#*=}" ;;
+        --broker) set_broker "${2:-}" && shift ;;
+        --broker=*) set_broker "${1#*=}" ;;
+        --record) records_times=yes ;;
         --rerun-failed) reruns_failed=yes ;;
         --asan | --tsan) sanitizer=${1#--} ;;
         --long) export TASKWIRE_TEST_LONG=1 ;;
         --list-groups) printf '%s\n' "${all_groups[@]}" && exit ;;
         -h | --help) usage && exit ;;
-        *) ctest_options+=("$1") ;;
+        --) test_arguments=("${@:2}") && break ;;
+        -*) ctest_options+=("$1") ;;
+        *) if ((${#ctest_options[@]} > 0)); then ctest_options+=("$1"); else test_and_case+=("$1"); fi ;;
         esac
         shift
     done
-    if ((${#tiers[@]} + ${#groups[@]} == 0)); then
-        tiers=(fast default)
-        [[ ${TASKWIRE_TEST_LONG:-} != 1 ]] || groups=("${all_groups[@]}")
-    fi
 }
 
 # ctest ignores what it does not know, and would run a whole tier after a typing error.
@@ -110,56 +128,37 @@ check_ctest_options() {
     [[ ! $previous =~ ^-(R|E|L|LE)$ ]] || refuse "$previous needs a regular expression"
 }
 
-install_packages() {
-    local sets=(build broker default-tests)
-    if ((${#groups[@]} > 0)); then
-        sets=(build broker extra-tests packaging fuzz)
-        ! is_in release "${groups[@]}" || sets+=(recipes)
-    elif [[ ${tiers[*]} == fast ]]; then
-        sets=(build fast-tests)
-    fi
+install_packages() { # install_packages LABEL...
+    local label sets=(build fast-tests)
+    for label in "$@"; do
+        case $label in
+        fast) ;;
+        default) sets+=(broker default-tests) ;;
+        *) sets+=(broker extra-tests packaging fuzz) ;;
+        esac
+    done
+    ! is_in release "$@" || sets+=(recipes)
+    ! is_in matrix "$@" || sets+=(matrix)
+    [[ ! $broker_version ]] || sets+=(other-brokers)
     step packages
     "$root/tests/support/packages.sh" "${sets[@]}"
     step_done "everything is installed"
 }
 
-# Sources that are compiled together read Asio's headers once, which saves most of the time.
-common_options=(-G Ninja -DTASKWIRE_BUILD_TESTS=ON -DTASKWIRE_BUILD_CODEGEN=ON -DTASKWIRE_WERROR=ON
-    -DCMAKE_UNITY_BUILD=ON -DTASKWIRE_UNITY_TESTS=ON)
-# Programs that are measured, packaged or put under load are built like a release.
-release_options=(-DCMAKE_BUILD_TYPE=RelWithDebInfo
-    '-DCMAKE_CXX_FLAGS_RELWITHDEBINFO=-O2 -g1 -DNDEBUG' -DCMAKE_UNITY_BUILD_BATCH_SIZE=0)
-# All else aims at a short build. The limit on sources compiled together keeps one edit cheap.
-quick_options=(-DCMAKE_BUILD_TYPE=Debug -DCMAKE_UNITY_BUILD_BATCH_SIZE=22 -DTASKWIRE_SHARED_FMT=ON
-    -DTASKWIRE_PRECOMPILE=ON -DCMAKE_EXE_LINKER_FLAGS=-fuse-ld=mold)
-
-# The presets have folders of their own, with other options.
-folder_of() { # folder_of BUILD
-    if [[ $1 == unoptimised ]]; then echo build/tests; else echo "build/tests-$1"; fi
-}
-
-configure() { # configure BUILD LABEL...
-    local folder extra=ON options
-    folder=$root/$(folder_of "$1")
-    ! is_in fast "${@:2}" || extra=OFF
-    case $1 in
-    unoptimised) options=("${quick_options[@]}" -DCMAKE_CXX_FLAGS_DEBUG=-O0) ;;
-    optimised) options=("${release_options[@]}") ;;
-    *) options=("${quick_options[@]}" '-DCMAKE_CXX_FLAGS_DEBUG=-O0 -g1'
-        -DTASKWIRE_SANITIZE="${sanitizers[$1]}") ;;
+# The build in which a tier or a group runs.
+build_of() { # build_of LABEL
+    case $1:${TASKWIRE_TEST_LONG:-} in
+    fast:* | default:*) echo unoptimised ;;
+    asan:* | tsan:*) echo "$1" ;;
+    release:* | chaos:* | *:1) echo optimised ;;
+    *) echo unoptimised ;;
     esac
-    mkdir -p "$folder"
-    quietly "$folder/build.log" cmake -S "$root" -B "$folder" "${common_options[@]}" \
-        "${options[@]}" -DTASKWIRE_EXTRA_TESTS="$extra" \
-        -DCMAKE_CXX_COMPILER_LAUNCHER="$(command -v ccache)"
 }
 
-compile() { # compile BUILD LABEL...
-    local folder labels=("${@:2}")
-    folder=$root/$(folder_of "$1")
-    # Without this setting ccache skips every source that uses a precompiled header.
-    CCACHE_SLOPPINESS=pch_defines,time_macros \
-        quietly "$folder/build.log" cmake --build "$folder" --target "${labels[@]/#/tests-}"
+configure_tests() { # configure_tests BUILD [LABEL...]
+    local extra=ON
+    ! is_in fast "${@:2}" || extra=OFF
+    configure "$1" -DTASKWIRE_EXTRA_TESTS="$extra" -DTASKWIRE_TEST_BROKER="$broker_version"
 }
 
 # A regular expression for the tests that have failed last. ctest's own --rerun-failed ignores labels,
@@ -171,21 +170,21 @@ failed_tests() { # failed_tests BUILD
 }
 
 ctest_in() { # ctest_in BUILD LABEL-REGEX CTEST-OPTION...
-    local cores runner=() selection=(-L "^($2)\$")
+    local cores selection=(-L "^($2)\$")
     [[ ! $reruns_failed ]] || selection+=(-R "$(failed_tests "$1")")
     # schedule.cmake gives each test its share. Beyond four cores the shared broker is the limit.
     cores=$(nproc)
     ((cores <= 4)) || cores=4
-    # GCC 12's thread sanitizer cannot place its shadow where kernels randomise widely.
-    if [[ $1 == tsan ]] && setarch -R true 2>/dev/null; then runner=(setarch -R); fi
-    "${runner[@]}" ctest --test-dir "$root/$(folder_of "$1")" "${selection[@]}" -j $((5 * cores)) \
+    $(launcher_of "$1") ctest --test-dir "$root/$(folder_of "$1")" "${selection[@]}" -j $((5 * cores)) \
         "${@:3}" "${ctest_options[@]}"
 }
 
 # When ctest is interrupted or stops at a failure, it does not run the tests that stop the brokers.
-stop_brokers() { # stop_brokers BUILD
+clean_up() {
     local folder
-    for folder in "$root/$(folder_of "$1")"/broker*/; do
+    stop_background_builds
+    [[ $tested_build ]] || return 0
+    for folder in "$root/$(folder_of "$tested_build")"/broker*/; do
         "$root/tests/support/broker.sh" stop "$folder" || true
     done
 }
@@ -199,45 +198,98 @@ warn_of_missing_versions() { # warn_of_missing_versions BUILD
 
 # Builds and runs the tests with these labels, in this build or with the chosen sanitizer.
 run_tests() { # run_tests BUILD LABEL...
-    local build=${sanitizer:-$1} labels=("${@:2}") regex
+    local build=${sanitizer:-$1} labels=("${@:2}") regex report status=0
     ((${#labels[@]} > 0)) || return 0
     regex=$(IFS='|' && echo "${labels[*]}")
     step build
-    configure "$build" "${labels[@]}"
+    [[ $build == unoptimised ]] || await_background_builds
+    configure_tests "$build" "${labels[@]}"
     # Options such as -R may select no test here, but some in the next build.
     if [[ $(ctest_in "$build" "$regex" -N 2>&1) == *'Total Tests: 0' ]]; then
         step_done "$(folder_of "$build") has no selected test"
         return
     fi
-    compile "$build" "${labels[@]}"
+    compile "$build" "${labels[@]/#/tests-}"
     step_done "$(folder_of "$build"), no warnings"
-    # shellcheck disable=SC2064 # the local variable is gone when the trap runs
-    trap "stop_brokers $build" EXIT
-    ctest_in "$build" "$regex" --output-on-failure --no-tests=error
-    trap - EXIT
-    has_run=yes
+    tested_build=$build
+    report=$root/$(folder_of "$build")/report.xml
+    rm -f "$report"
+    ctest_in "$build" "$regex" --output-on-failure --no-tests=error --output-junit "$report" || status=$?
+    if [[ $records_times && -e $report ]]; then python3 "$root/tests/support/record_times.py" "$report"; fi
+    ((status == 0)) || exit "$status"
+    tested_build='' has_run=yes
     warn_of_missing_versions "$build"
 }
 
-run_groups() {
-    local group unoptimised=() optimised=() sanitized=()
+# Prints the labels of the chosen groups that run in this build.
+labels_in() { # labels_in BUILD
+    local group
     for group in "${groups[@]}"; do
-        case $group:${TASKWIRE_TEST_LONG:-} in
-        asan:*) sanitized=(fast main) ;;
-        release:*) optimised+=(release main) ;;
-        chaos:* | *:1) optimised+=("$group") ;;
-        *) unoptimised+=("$group") ;;
+        [[ $(build_of "$group") == "$1" ]] || continue
+        case $group in
+        asan) printf '%s\n' fast main ;;
+        release) printf '%s\n' release main ;;
+        *) echo "$group" ;;
         esac
     done
-    run_tests unoptimised "${unoptimised[@]}"
-    run_tests optimised "${optimised[@]}"
-    run_tests asan "${sanitized[@]}"
 }
 
-main() {
-    parse_options "$@"
-    install_packages
+run_groups() {
+    local build labels later_builds=(tsan optimised asan)
+    # The suites of the first build leave a third of the CPU time idle, which the later builds use.
+    if [[ $(labels_in unoptimised) && ! $sanitizer$reruns_failed${ctest_options[*]} ]]; then
+        for build in "${later_builds[@]}"; do
+            mapfile -t labels < <(labels_in "$build")
+            ((${#labels[@]} > 0)) || continue
+            configure_tests "$build" "${labels[@]}"
+            compile_in_background "$build" "${labels[@]/#/tests-}"
+        done
+    fi
+    for build in unoptimised "${later_builds[@]}"; do
+        mapfile -t labels < <(labels_in "$build")
+        run_tests "$build" "${labels[@]}"
+    done
+}
+
+run_single_test() { # run_single_test TEST [CASE]
+    local script=(/usr/bin/python3 "$root/tests/support/single_test.py")
+    local configured=${sanitizer:-unoptimised} build label programs
+    (($# <= 2)) || refuse "give one TEST and at most one CASE; quote a CASE that has spaces"
+    [[ ! ${ctest_options[*]} ]] || refuse "unknown option '${ctest_options[0]}'; a TEST's own options follow --"
+    [[ ! ${tiers[*]}${groups[*]}$records_times$reruns_failed ]] ||
+        refuse "'$1' selects one test, which takes only --broker, --asan, --tsan and --long"
+    [[ $1 != *@* || -e $1 ]] || refuse "write --broker ${1#*@} ${1%@*}"
+    "$root/tests/support/packages.sh" build fast-tests test-libraries
+    configure_tests "$configured"
+    if ! label=$("${script[@]}" label "$root/$(folder_of "$configured")" "$1" '' 2>/dev/null); then
+        configured=optimised # benchmark guards and packages exist only there
+        configure_tests "$configured"
+        label=$("${script[@]}" label "$root/$(folder_of "$configured")" "$1" '')
+    fi
+    install_packages "$label"
+    build=${sanitizer:-$(build_of "$label")}
+    step build
+    [[ $build == "$configured" ]] || configure_tests "$build"
+    programs=$("${script[@]}" programs "$root/$(folder_of "$build")" "$1" '')
+    # shellcheck disable=SC2086 # a list of targets
+    compile "$build" $programs
+    step_done "$(folder_of "$build"), no warnings"
+    # shellcheck disable=SC2046 # a list of words
+    exec $(launcher_of "$build") "${script[@]}" run "$root/$(folder_of "$build")" "$1" "${2:-}" \
+        "${test_arguments[@]}"
+}
+
+run_tiers_and_groups() {
+    if ((${#tiers[@]} + ${#groups[@]} == 0)); then
+        tiers=(fast default)
+        [[ ${TASKWIRE_TEST_LONG:-} != 1 || $broker_version ]] || groups=("${all_groups[@]}")
+    fi
+    [[ ! ${test_arguments[*]} ]] || refuse "the arguments after -- need a TEST"
+    [[ ! $broker_version || ! ${groups[*]} ]] ||
+        refuse "a group has its own RabbitMQ versions; --broker is for a TEST or the default tier"
+    install_packages "${tiers[@]}" "${groups[@]}"
     check_ctest_options
+    trap clean_up EXIT
     run_tests unoptimised "${tiers[@]}"
     run_groups
     [[ $has_run ]] || refuse "the options select no test in:" "${tiers[@]}" "${groups[@]}"
@@ -247,4 +299,5 @@ main() {
     fi
 }
 
-main "$@"
+parse_options "$@"
+if ((${#test_and_case[@]} > 0)); then run_single_test "${test_and_case[@]}"; else run_tiers_and_groups; fi

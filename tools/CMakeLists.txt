@@ -37,12 +37,15 @@ add_compile_options($<$<CXX_COMPILER_ID:GNU>:-Wno-mismatched-new-delete>)
 
 include(folders.cmake)
 
-# All folders in three translation units of similar size. Most of the time to compile a folder goes
-# into templates that the other folders instantiate too.
+# All folders in a few translation units. Most of the time to compile a folder goes into templates
+# that the other folders instantiate too. The scheduler stays apart: a test checks that its object
+# does no I/O.
 add_library(taskwire_tools_unity STATIC EXCLUDE_FROM_ALL ${all_sources})
 set_target_properties(taskwire_tools_unity PROPERTIES UNITY_BUILD ON UNITY_BUILD_MODE GROUP)
 foreach(source IN LISTS all_sources)
-    if(source MATCHES "^(commands/worker|common/(health|io|process))/")
+    if(source MATCHES "^commands/worker/scheduler/")
+        set_source_files_properties(${source} PROPERTIES UNITY_GROUP scheduler)
+    elseif(source MATCHES "^(commands/worker|common/(health|io|process))/")
         set_source_files_properties(${source} PROPERTIES UNITY_GROUP worker)
     elseif(source MATCHES "^(common|main|queues/broker|commands/(bench|check|producer))/")
         set_source_files_properties(${source} PROPERTIES UNITY_GROUP rest)
@@ -56,6 +59,16 @@ target_compile_definitions(taskwire_tools_unity PRIVATE TASKWIRE_VERSION="${PROJ
 target_link_libraries(taskwire_tools_unity PUBLIC
     taskwire::client taskwire_build taskwire_fmt taskwire_http_parser nlohmann_json::nlohmann_json)
 
+# Programs link a folder as taskwire::tools_NAME, which in a unity build has all the others too.
+foreach(name IN LISTS folder_names)
+    if(CMAKE_UNITY_BUILD)
+        add_library(taskwire::tools_${name} ALIAS taskwire_tools_unity)
+    else()
+        add_library(taskwire::tools_${name} ALIAS taskwire_tools_${name})
+    endif()
+    list(APPEND archives $<TARGET_FILE:taskwire::tools_${name}>)
+endforeach()
+
 # Symbolic links to the program. When called by one of these names, it runs that subcommand.
 set(link_names taskwire-producer taskwire-worker taskwire-bench)
 function(taskwire_add_links program)
@@ -67,12 +80,7 @@ endfunction()
 
 add_executable(taskwire-cli main/main.cpp)
 set_target_properties(taskwire-cli PROPERTIES OUTPUT_NAME taskwire)
-if(CMAKE_UNITY_BUILD AND NOT TASKWIRE_BUILD_TESTS) # the tests need each folder's library anyway
-    target_link_libraries(taskwire-cli PRIVATE taskwire_tools_unity)
-    set(archives $<TARGET_FILE:taskwire_tools_unity>)
-else()
-    target_link_libraries(taskwire-cli PRIVATE taskwire_tools_main)
-endif()
+target_link_libraries(taskwire-cli PRIVATE taskwire::tools_main)
 taskwire_add_links(taskwire-cli)
 foreach(name IN LISTS link_names)
     add_custom_target(${name} DEPENDS taskwire-cli)
@@ -87,17 +95,11 @@ if(TASKWIRE_STATIC_RUNTIME AND NOT TASKWIRE_SANITIZE)
     target_link_options(taskwire-cli PRIVATE ${own_runtime})
 endif()
 
-# The program of quickstart.sh. The tests build it too, to find names that collide in a unity build.
-add_executable(taskwire-quickstart EXCLUDE_FROM_ALL main/main.cpp)
-set_target_properties(taskwire-quickstart PROPERTIES OUTPUT_NAME taskwire
-    RUNTIME_OUTPUT_DIRECTORY quickstart)
-target_link_libraries(taskwire-quickstart PRIVATE taskwire_tools_unity)
-
 # Generates the manual pages and completions. They are committed, so a cross build need not run it.
 if(TASKWIRE_BUILD_TESTS)
     add_executable(taskwire-manual packaging/generator/completions.cpp
         packaging/generator/main.cpp packaging/generator/man_page.cpp)
-    target_link_libraries(taskwire-manual PRIVATE taskwire_tools_main)
+    target_link_libraries(taskwire-manual PRIVATE taskwire::tools_main)
     add_custom_target(manual COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/packaging/generator/write.sh
         $<TARGET_FILE:taskwire-manual> ${CMAKE_CURRENT_SOURCE_DIR})
 endif()

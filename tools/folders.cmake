@@ -14,7 +14,7 @@ function(taskwire_add_folder path)
     add_library(taskwire_tools_${name} STATIC EXCLUDE_FROM_ALL ${folder_SOURCES})
     target_include_directories(taskwire_tools_${name} PUBLIC ${include_dir})
     target_link_libraries(taskwire_tools_${name} PUBLIC taskwire_build ${folder_USES})
-    set(archives ${archives} $<TARGET_FILE:taskwire_tools_${name}> PARENT_SCOPE)
+    set(folder_names ${folder_names} ${name} PARENT_SCOPE)
     set(all_sources ${all_sources} ${folder_SOURCES} PARENT_SCOPE)
 endfunction()
 

@@ -68,9 +68,9 @@ start_build() {
     # tasks need no optimisation, which would take longer than they do.
     quietly "$build/build.log" cmake -S "$root" -B "$build" -G Ninja -DCMAKE_BUILD_TYPE=Release \
         '-DCMAKE_CXX_FLAGS_RELEASE=-O0 -DNDEBUG' -DTASKWIRE_SHARED_FMT=ON \
-        -DTASKWIRE_BUILD_TESTS=OFF -DTASKWIRE_BUILD_EXAMPLES=OFF \
-        -DCMAKE_UNITY_BUILD=ON -DCMAKE_UNITY_BUILD_BATCH_SIZE=0
-    ninja -C "$build" taskwire-quickstart </dev/null >"$build/build.log" 2>&1 &
+        -DTASKWIRE_BUILD_TESTS=OFF -DTASKWIRE_BUILD_EXAMPLES=OFF -DTASKWIRE_INSTALL=OFF \
+        -DTASKWIRE_PROGRAM_ONLY=ON -DTASKWIRE_UNITY_BUILD=ON
+    NINJA_STATUS='[%f/%t] ' ninja -C "$build" taskwire-cli </dev/null >"$build/build.log" 2>&1 &
     build_pid=$!
     step_done "the compiler is installed, and the build has started"
 }
@@ -79,13 +79,14 @@ finish_build() {
     [[ $build_pid ]] || return 0
     local status=0
     step build
+    follow_build "$build_pid" "$build/build.log"
     wait "$build_pid" || status=$?
     build_pid=''
     if ((status != 0)); then
         tail -n 60 "$build/build.log" >&2
         fail "the build failed (whole log: $build/build.log)"
     fi
-    tools=$build/tools/quickstart
+    tools=$build/tools
     step_done "taskwire in ${tools#"$root"/}"
 }
 

@@ -9,7 +9,7 @@ taskwire_add_test(everyday-limits extra GROUP chaos OWN_BROKER
         --site channels-10 --site channels-20 --site connections-1 --site connections-2
     PROPERTIES PROCESSORS 5 TIMEOUT 1200)
 set(run_cluster ${python} ${CMAKE_CURRENT_SOURCE_DIR}/run_cluster.py ${taskwire})
-taskwire_add_test(everyday-cluster-short extra OWN_BROKER NEWEST_VERSION_FIRST
+taskwire_add_test(everyday-cluster-short extra EVERY_RUN OWN_BROKER NEWEST_VERSION_FIRST
     COMMAND ${run_cluster} --fault stop --fault kill --down 0
     PROPERTIES PROCESSORS 5 TIMEOUT 1800)
 taskwire_add_test(everyday-cluster extra GROUP chaos OWN_BROKER NEWEST_VERSION_FIRST

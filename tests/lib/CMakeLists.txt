@@ -41,8 +41,9 @@ if(WIN32)
     target_sources(client_test PRIVATE windows_store.cpp)
     set_source_files_properties(windows_store.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 endif()
-# All together would take over a minute to compile, and overflow an object file of MinGW.
-set_target_properties(client_test PROPERTIES UNITY_BUILD_BATCH_SIZE 7)
+if(MINGW) # all together would overflow an object file
+    set_target_properties(client_test PROPERTIES UNITY_BUILD_BATCH_SIZE 7)
+endif()
 
 foreach(suite IN ITEMS cancel channel client connect consumer login loss publisher refusal tls token
         turn)

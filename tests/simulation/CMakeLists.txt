@@ -1,14 +1,15 @@
 # Real machines against a model broker in virtual time. Some seeds are fixed, so that every machine
 # judges a change by the same ones; others are fresh, so that all runs together cover more.
 
-# Assertions are on here in every build type. The program compiles the machines' sources, too, so
-# that no inline function exists in two forms.
+# Assertions are on here in every build type. Each program compiles the machines' sources, too, so
+# that no inline function exists in two forms. -Og compiles as fast as -O0, and runs much faster.
+add_compile_options(-UNDEBUG $<$<CONFIG:Debug>:-Og>)
+
 get_target_property(machines taskwire_proto SOURCES)
 list(TRANSFORM machines PREPEND ${PROJECT_SOURCE_DIR}/proto/)
 add_executable(simulate main.cpp world.cpp scenario.cpp link.cpp broker.cpp session.cpp
     session_channel.cpp network.cpp client.cpp client_events.cpp producer.cpp worker.cpp
     subscriber.cpp regressions.cpp ../support/print.cpp ${machines})
-target_compile_options(simulate PRIVATE -UNDEBUG)
 target_compile_definitions(simulate PRIVATE
     $<TARGET_PROPERTY:taskwire_proto,COMPILE_DEFINITIONS>)
 target_include_directories(simulate PRIVATE ${PROJECT_SOURCE_DIR}/proto ${PROJECT_SOURCE_DIR}/tests)
@@ -26,23 +27,15 @@ if(TARGET taskwire_tools_scheduler)
         tasks/worker_cancellation.cpp tasks/worker_channels.cpp tasks/worker_choices.cpp
         tasks/worker_end.cpp tasks/worker_leases.cpp tasks/worker_permits.cpp
         tasks/worker_results.cpp tasks/worker_runs.cpp tasks/world.cpp)
-    add_executable(simulate_tasks ${sources})
-    target_include_directories(simulate_tasks PRIVATE ${PROJECT_SOURCE_DIR}/tests
-        ${PROJECT_SOURCE_DIR}/proto)
-    target_link_libraries(simulate_tasks PRIVATE taskwire_tools_scheduler)
-    taskwire_add_test(simulation-tasks-short fast COMMAND simulate_tasks --seeds 1 300)
-    taskwire_add_test(simulation-tasks-regressions fast COMMAND simulate_tasks --regressions)
-
-    # Thousands of seeds take less time on optimised code, even with the time to compile it.
     get_target_property(scheduler taskwire_tools_scheduler SOURCES)
     list(TRANSFORM scheduler PREPEND ${PROJECT_SOURCE_DIR}/tools/)
     list(APPEND scheduler ${PROJECT_SOURCE_DIR}/lib/taskwire/detail/task_format/delay.cpp)
-    add_executable(simulate_tasks_optimised EXCLUDE_FROM_ALL ${sources} ${scheduler})
-    target_compile_options(simulate_tasks_optimised PRIVATE -O1 -UNDEBUG)
-    target_include_directories(simulate_tasks_optimised PRIVATE ${PROJECT_SOURCE_DIR}/tests
+    add_executable(simulate_tasks ${sources} ${scheduler})
+    target_include_directories(simulate_tasks PRIVATE ${PROJECT_SOURCE_DIR}/tests
         ${PROJECT_SOURCE_DIR}/proto ${PROJECT_SOURCE_DIR}/lib ${PROJECT_SOURCE_DIR}/tools)
-    target_link_libraries(simulate_tasks_optimised PRIVATE taskwire_build)
-    set_target_properties(simulate_tasks_optimised PROPERTIES UNITY_BUILD_BATCH_SIZE 0)
-    taskwire_add_test(simulation-tasks-fixed extra COMMAND simulate_tasks_optimised --seeds 1 10000)
-    taskwire_add_test(simulation-tasks-fresh extra COMMAND simulate_tasks_optimised --fresh 10000)
+    target_link_libraries(simulate_tasks PRIVATE taskwire_build)
+    taskwire_add_test(simulation-tasks-short fast COMMAND simulate_tasks --seeds 1 300)
+    taskwire_add_test(simulation-tasks-regressions fast COMMAND simulate_tasks --regressions)
+    taskwire_add_test(simulation-tasks-fixed extra COMMAND simulate_tasks --seeds 1 10000)
+    taskwire_add_test(simulation-tasks-fresh extra COMMAND simulate_tasks --fresh 10000)
 endif()

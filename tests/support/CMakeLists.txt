@@ -13,6 +13,9 @@ find_program(TASKWIRE_BASH bash REQUIRED) # Windows does not run a script by its
 taskwire_add_test(certificates fast
     COMMAND ${TASKWIRE_BASH} ${CMAKE_CURRENT_SOURCE_DIR}/certificates.sh ${certificates_dir}
     PROPERTIES FIXTURES_SETUP certificates)
+if(NOT TASKWIRE_LIBRARY_TESTS_ONLY)
+    include(brokers.cmake)
+endif()
 
 # taskwire_test_support: frames as a server sends them, text of frames and events, scripts.
 add_library(taskwire_test_support STATIC frames.cpp judge.cpp print.cpp script.cpp watch.cpp world.cpp)

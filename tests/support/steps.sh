@@ -11,10 +11,30 @@ step() { # step LABEL: a terminal shows it while it runs
     if [[ -t 1 ]]; then printf '  %-10s ...' "$step_label"; fi
 }
 
-step_done() { # step_done TEXT
+print_step_line() { # print_step_line TEXT: on a terminal, it replaces the step's line
     local ms=$(($(now_ms) - step_start))
     if [[ -t 1 ]]; then printf '\r'; fi
-    printf '  %-10s %-58s %4d.%d s\n' "$step_label" "$1" $((ms / 1000)) $((ms % 1000 / 100))
+    printf '  %-10s %-58s %4d.%d s' "$step_label" "$1" $((ms / 1000)) $((ms % 1000 / 100))
+}
+
+step_done() { # step_done TEXT
+    print_step_line "$1"
+    printf '\n'
+}
+
+# Shows Ninja's progress until it exits: on a terminal continuously, otherwise a line per change.
+follow_build() { # follow_build PID LOG
+    local progress previous=''
+    while kill -0 "$1" 2>/dev/null; do
+        progress=$(sed -En 's|^\[([0-9]+)/([0-9]+)\].*|\1 of \2 steps done|p' "$2" | tail -n 1)
+        if [[ -t 1 ]]; then
+            print_step_line "${progress:-compiling}"
+        elif [[ $progress != "$previous" ]]; then
+            step_done "$progress"
+        fi
+        previous=$progress
+        sleep 1
+    done
 }
 
 quietly() { # quietly LOG COMMAND...: shows the log's end when the command fails

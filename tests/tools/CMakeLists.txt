@@ -34,7 +34,7 @@ add_suite(commands/result_faults extra BROKER EVERY_VERSION)
 
 add_suite(commands/bench/modes_and_report extra BROKER)
 add_suite(commands/cancel/queued_and_running extra BROKER EVERY_VERSION)
-add_suite(commands/delete/queue_and_leftovers extra BROKER EVERY_VERSION)
+add_suite(commands/delete/queue_and_leftovers extra EVERY_RUN BROKER EVERY_VERSION)
 add_suite(commands/failed/list_retry_remove default BROKER EVERY_VERSION)
 add_suite(commands/failed/summary_and_filters extra BROKER EVERY_VERSION)
 add_suite(commands/move/between_queues default BROKER EVERY_VERSION)
@@ -77,7 +77,7 @@ add_suite(commands/worker/reconnect extra OWN_BROKER EVERY_VERSION PROGRAMS task
 add_suite(commands/worker/reply_and_then default BROKER EVERY_VERSION MAIN_SUITE)
 add_suite(commands/worker/retries default BROKER EVERY_VERSION)
 add_suite(commands/worker/running_tasks default BROKER EVERY_VERSION_IF_LONG MAIN_SUITE)
-add_suite(commands/worker/scheduling_edge_cases extra BROKER EVERY_VERSION)
+add_suite(commands/worker/scheduling_edge_cases extra EVERY_RUN BROKER EVERY_VERSION)
 add_suite(commands/worker/shared_limits extra BROKER EVERY_VERSION)
 add_suite(commands/worker/signals_and_exit default BROKER EVERY_VERSION)
 add_suite(commands/worker/slow_broker_disk extra BROKER)
@@ -112,7 +112,8 @@ endif()
 taskwire_add_test(oracles-croniter extra
     COMMAND ${python} ${here}/commands/schedule/croniter_test.py PROGRAMS taskwire-cli)
 
-# The README's demo, on the program that it builds.
-taskwire_add_test(tools.quickstart extra
-    COMMAND ${PROJECT_SOURCE_DIR}/tools/quickstart.sh --tools $<TARGET_FILE_DIR:taskwire-cli>
-    PROPERTIES ENVIRONMENT_MODIFICATION AMQP_URL=unset:)
+# The README's demo. It builds with TASKWIRE_PROGRAM_ONLY, so the program must use nothing else.
+taskwire_add_test(tools.quickstart extra COMMAND env -u AMQP_URL
+    ${PROJECT_SOURCE_DIR}/tools/quickstart.sh --tools $<TARGET_FILE_DIR:taskwire-cli>)
+taskwire_add_test(tools.library-parts fast
+    COMMAND ${here}/main/library_parts_test.sh ${taskwire} ${CMAKE_NM})

@@ -16,8 +16,6 @@ Exits 1 on a survivor, 2 when a mutation cannot be judged.
 import argparse
 import datetime
 import filecmp
-import json
-import os
 import pathlib
 import resource
 import shutil
@@ -25,6 +23,9 @@ import subprocess
 import sys
 import time
 import tomllib
+
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[2] / "support"))
+from registry import FixtureError, Registry, Test  # noqa: E402
 
 # What the build needs; without the generator.
 COPIED = ("CMakeLists.txt", "proto", "lib", "tools", "tests", "fuzz")
@@ -99,48 +100,32 @@ class Scratch:
              "-DTASKWIRE_BUILD_EXAMPLES=OFF", "-DTASKWIRE_WERROR=OFF"])
         if not good:
             raise CannotJudge(output)
-        self.certificates = self.build / "certificates"
-        good, output = quietly([self.tree / "tests/support/certificates.sh", self.certificates])
-        if not good:
-            raise CannotJudge(output)
-        _, output = quietly(["ctest", "--test-dir", self.build, "--show-only=json-v1"])
-        self.ctests = {each["name"]: each for each in json.loads(output)["tests"]}
+        self.registry = Registry(self.build)
 
-    def broker(self, command):
-        """Starts or stops the broker that tests share."""
-        good, output = quietly([self.tree / "tests/support/broker.sh", command,
-                                self.build / "broker"])
-        if not good:
-            raise CannotJudge(output)
-
-    def command(self, test):
-        """The command of a test: a program below the build's tests folder, or a ctest of several
-        cases."""
-        name, *options = test.split()
-        if name not in self.ctests:
-            return [str(self.build / "tests" / name), *options]
-        return [*self.ctests[name]["command"], *options]
-
-    def properties(self, test):
-        """The test's properties in ctest."""
-        known = self.ctests.get(test.split()[0], {"properties": []})
-        return {each["name"]: each["value"] for each in known["properties"]}
+    def ctest(self, test):
+        """The first word of a test names a ctest, or a program below the build's tests folder."""
+        name = test.split()[0]
+        if name in self.registry.tests:
+            return self.registry.tests[name]
+        program = Test(self.build, {"name": name, "command": [str(self.build / "tests" / name)]})
+        program.programs.append(f"tests/{name}")
+        return program
 
     def together(self, tests):
         """The same tests in fewer runs: each run of a ctest may start a broker."""
         runs = {}
         for test in tests:
             name, _, case = test.partition(" ")
-            run_of = name if name in self.ctests else test
+            run_of = name if name in self.registry.tests else test
             runs[run_of] = f"{runs.get(run_of, name)} {case}"
         return runs.values()
 
     def make(self, tests):
-        """Builds the programs that their commands name."""
-        built = tuple(f"{self.build}/{folder}/" for folder in ("tests", "tools"))
-        targets = {os.path.relpath(word, self.build) for test in tests
-                   for word in self.command(test) if word.startswith(built)}
-        return quietly(["cmake", "--build", self.build, "--target", *sorted(targets)])
+        """Builds the programs that they run."""
+        targets = {program for test in tests for program in self.ctest(test).programs}
+        result = quietly(["cmake", "--build", self.build, "--target", *sorted(targets)])
+        self.registry = Registry(self.build)  # now with their commands
+        return result
 
     def notices(self, test):
         """The test that failed, and if it did not end; empty when it passed."""
@@ -148,11 +133,9 @@ class Scratch:
             resource.setrlimit(resource.RLIMIT_AS, (TEST_MEMORY_MAX, TEST_MEMORY_MAX))
             resource.setrlimit(resource.RLIMIT_CPU, (TEST_CPU_S, TEST_CPU_S + 1))
             resource.setrlimit(resource.RLIMIT_CORE, (0, 0))
+        ctest = self.ctest(test)
         try:
-            environment = {**os.environ, "TASKWIRE_CERTIFICATES_DIR": str(self.certificates)}
-            for each in self.properties(test).get("ENVIRONMENT", []):
-                environment.update([each.split("=", 1)])
-            done = subprocess.run(self.command(test), cwd=self.build, env=environment,
+            done = subprocess.run([*ctest.command, *test.split()[1:]], cwd=ctest.folder, env=ctest.environment,
                                   stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL,
                                   timeout=TEST_TIMEOUT_S, check=False, preexec_fn=bound)
         except subprocess.TimeoutExpired:
@@ -215,13 +198,8 @@ def run(arguments):
     good, output = scratch.make(tests)
     if not good:
         raise CannotJudge(output)
-    if not any("broker" in scratch.properties(test).get("FIXTURES_REQUIRED", []) for test in tests):
+    with scratch.registry.fixtures(map(scratch.ctest, tests)):
         return judge_all(scratch, mutations, tests)
-    scratch.broker("start")
-    try:
-        return judge_all(scratch, mutations, tests)
-    finally:
-        scratch.broker("stop")
 
 
 def judge_all(scratch, mutations, tests):
@@ -251,7 +229,7 @@ def main():
     parser.add_argument("names", nargs="*")
     try:
         return run(parser.parse_args())
-    except CannotJudge as what:
+    except (CannotJudge, FixtureError) as what:
         print(what, file=sys.stderr)
         return 2
 

@@ -6,10 +6,12 @@ endif()
 add_executable(blocking_test broker_test.cpp credentials_test.cpp process_test.cpp scripted_test.cpp
     stderr_test.cpp work_queue_scripted_test.cpp work_queue_test.cpp writes_test.cpp)
 target_link_libraries(blocking_test PRIVATE taskwire_test_main taskwire_scripted_server)
-taskwire_add_test(blocking.scripted fast CERTIFICATES COMMAND blocking_test --test-suite=scripted)
+taskwire_add_test(blocking.scripted fast CERTIFICATES THREADED
+    COMMAND blocking_test --test-suite=scripted)
 if(NOT WIN32)
-    taskwire_add_test(blocking.process fast CERTIFICATES COMMAND blocking_test --test-suite=process)
-    taskwire_add_test(blocking.slow-exit default MAIN_SUITE
+    taskwire_add_test(blocking.process fast CERTIFICATES THREADED
+        COMMAND blocking_test --test-suite=process)
+    taskwire_add_test(blocking.slow-exit default MAIN_SUITE THREADED
         COMMAND blocking_test --test-suite=slow-exit)
 endif()
 
@@ -18,14 +20,14 @@ if(NOT TASKWIRE_LIBRARY_TESTS_ONLY)
         ../../simulation/main.cpp)
     target_link_libraries(blocking_any_order PRIVATE taskwire_scripted_server)
     target_include_directories(blocking_any_order PRIVATE ${PROJECT_SOURCE_DIR}/tests)
-    taskwire_add_test(blocking.any-order extra COMMAND blocking_any_order --seeds 1 30)
+    taskwire_add_test(blocking.any-order extra THREADED COMMAND blocking_any_order --seeds 1 30)
 endif()
 
-taskwire_add_test(blocking.broker default BROKER EVERY_VERSION
+taskwire_add_test(blocking.broker default BROKER EVERY_VERSION THREADED
     COMMAND ${with_url} $<TARGET_FILE:blocking_test> --test-suite=broker)
-taskwire_add_test(blocking.work-queue default BROKER EVERY_VERSION MAIN_SUITE
+taskwire_add_test(blocking.work-queue default BROKER EVERY_VERSION MAIN_SUITE THREADED
     COMMAND ${with_url} $<TARGET_FILE:blocking_test> --test-suite=work-queue)
-taskwire_add_test(blocking.tls default BROKER
+taskwire_add_test(blocking.tls default BROKER THREADED
     COMMAND ${on_broker_sh} tls-url $<TARGET_FILE:blocking_test> --test-suite=broker)
 
 if(TARGET taskwire_example_blocking_worker)

@@ -1,14 +1,3 @@
-# The RabbitMQ that tests share. A node left by an aborted run is stopped by the next start.
-taskwire_add_test(broker-start default CERTIFICATES
-    COMMAND ${broker_sh} start ${broker_dir}
-    ENVIRONMENT TASKWIRE_BROKER_TLS=${certificates_dir}
-    PROPERTIES FIXTURES_SETUP broker)
-taskwire_add_test(broker-stop default
-    COMMAND ${broker_sh} stop ${broker_dir}
-    PROPERTIES FIXTURES_CLEANUP broker)
-if(TASKWIRE_EXTRA_TESTS)
-    include(../../support/versions.cmake)
-endif()
 taskwire_add_test(broker-log extra BROKER EVERY_VERSION
     COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/log_test.py)
 

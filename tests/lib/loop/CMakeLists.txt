@@ -6,8 +6,8 @@ endif()
 add_executable(loop_test closing_test.cpp consuming_test.cpp dispatch_test.cpp in_process_test.cpp
     order_test.cpp quorum_test.cpp)
 target_link_libraries(loop_test PRIVATE taskwire::testing taskwire_test_main taskwire_scripted_server)
-taskwire_add_test(loop.client fast COMMAND loop_test)
-taskwire_add_test(loop.broker default BROKER EVERY_VERSION
+taskwire_add_test(loop.client fast THREADED COMMAND loop_test)
+taskwire_add_test(loop.broker default BROKER EVERY_VERSION THREADED
     COMMAND ${with_url} $<TARGET_FILE:loop_test> --test-suite=broker
     ENVIRONMENT TASKWIRE_SCENARIO_BROKER_SH=${broker_sh})
 

@@ -9,18 +9,18 @@ add_executable(testing_test asio_test.cpp broker_test.cpp consuming_test.cpp fau
     queues_test.cpp routing_test.cpp sweep_test.cpp ${example})
 target_link_libraries(testing_test PRIVATE taskwire::testing taskwire_test_main)
 
-taskwire_add_test(testing.in-process fast COMMAND testing_test)
+taskwire_add_test(testing.in-process fast THREADED COMMAND testing_test)
 taskwire_add_test(testing.page fast
     COMMAND ${CMAKE_COMMAND} -D PAGE=${PROJECT_SOURCE_DIR}/lib/docs/testing.md -D EXAMPLE=${example}
         -P ${CMAKE_CURRENT_SOURCE_DIR}/page_test.cmake)
 if(NOT WIN32)
     taskwire_add_test(testing.abort fast
-        COMMAND sh -c [["$@" --no-skip --test-suite=abort || echo "status $?"]]
-            sh ${CMAKE_CROSSCOMPILING_EMULATOR} $<TARGET_FILE:testing_test>
+        COMMAND sh -c [["$@" || echo "status $?"]]
+            sh ${CMAKE_CROSSCOMPILING_EMULATOR} $<TARGET_FILE:testing_test> --no-skip --test-suite=abort
         PROPERTIES PASS_REGULAR_EXPRESSION "does not implement the header 'CC'.*status 134")
 endif()
 
-taskwire_add_test(testing.scenarios default BROKER
+taskwire_add_test(testing.scenarios default BROKER THREADED
     COMMAND ${with_url} $<TARGET_FILE:testing_test> --test-suite=scenarios
     ENVIRONMENT TASKWIRE_SCENARIO_BROKER_SH=${broker_sh})
 taskwire_add_test(testing.faults extra OWN_BROKER

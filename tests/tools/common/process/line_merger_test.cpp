@@ -29,7 +29,7 @@ struct merged {
     }
 };
 
-const std::string too_long(line_merger::held_max + 1, 'x');
+const std::string long_line(line_merger::held_max + 1, 'x');
 
 } // namespace
 
@@ -50,8 +50,8 @@ TEST_CASE("lines of several sources mix only between lines") {
 
 TEST_CASE("a line too long to be held has the stream to itself until it ends") {
     merged with;
-    with.lines.feed(with.a, too_long);
-    CHECK(with.out == too_long);
+    with.lines.feed(with.a, long_line);
+    CHECK(with.out == long_line);
     with.lines.feed(with.b, "half");
     CHECK_FALSE(with.b->is_waiting()); // nothing to pass on yet
     CHECK_FALSE(with.lines.is_blocked());
@@ -61,9 +61,9 @@ TEST_CASE("a line too long to be held has the stream to itself until it ends") {
     CHECK(with.b->is_waiting());
     CHECK(with.lines.is_blocked());
     CHECK(with.lines.is_long(with.a));
-    CHECK(with.out == too_long);
+    CHECK(with.out == long_line);
     with.lines.feed(with.a, "end\nmore");
-    CHECK(with.out == too_long + "end\nhalf line\nthird");
+    CHECK(with.out == long_line + "end\nhalf line\nthird");
     CHECK(with.turns == 2);
     CHECK_FALSE(with.lines.is_blocked());
     with.lines.feed(with.a, "\n");
@@ -72,10 +72,10 @@ TEST_CASE("a line too long to be held has the stream to itself until it ends") {
 
 TEST_CASE("a long line that does not go on can be cut") {
     merged with;
-    with.lines.feed(with.a, too_long);
+    with.lines.feed(with.a, long_line);
     with.lines.feed(with.b, "short\n");
     with.lines.cut();
-    CHECK(with.out == too_long + "\nshort\n");
+    CHECK(with.out == long_line + "\nshort\n");
     with.lines.feed(with.a, "its rest\n");
     CHECK(with.out.ends_with("\nits rest\n"));
     with.lines.cut(); // nothing to cut
@@ -84,14 +84,14 @@ TEST_CASE("a long line that does not go on can be cut") {
 
 TEST_CASE("the end of a source ends its long line") {
     merged with;
-    with.lines.feed(with.a, too_long);
-    with.lines.feed(with.b, too_long);
+    with.lines.feed(with.a, long_line);
+    with.lines.feed(with.b, long_line);
     with.lines.feed(with.c, "c\n");
     with.lines.end(with.a);
     CHECK(with.lines.is_long(with.b));
     CHECK(with.c->is_waiting());
     with.lines.end(with.b);
-    CHECK(with.out == too_long + too_long + "c\n");
+    CHECK(with.out == long_line + long_line + "c\n");
 }
 
 TEST_CASE("lines of any length stay whole, however they arrive") {
