@@ -29,15 +29,22 @@ delivery task_with_headers(std::size_t count) {
     return delivered(headers);
 }
 
+/// Under a CPU limit, as in a run of mutations, std::clock advances only once per tick.
+double thread_cpu_seconds() {
+    timespec time{};
+    REQUIRE(::clock_gettime(CLOCK_THREAD_CPUTIME_ID, &time) == 0);
+    return static_cast<double>(time.tv_sec) + static_cast<double>(time.tv_nsec) / 1e9;
+}
+
 double cpu_per_header(std::size_t count, const std::function<void(const delivery&)>& work) {
     const delivery task = task_with_headers(count);
-    std::clock_t least = std::numeric_limits<std::clock_t>::max();
+    double least = std::numeric_limits<double>::max();
     for (int round = 0; round < 3; ++round) {
-        const std::clock_t before = std::clock();
+        const double before = thread_cpu_seconds();
         work(task);
-        least = std::min(least, std::clock() - before);
+        least = std::min(least, thread_cpu_seconds() - before);
     }
-    return static_cast<double>(least) / static_cast<double>(count);
+    return least / static_cast<double>(count);
 }
 
 /// A quadratic cost has a ratio of 32.
