@@ -38,12 +38,12 @@ add_compile_options($<$<CXX_COMPILER_ID:GNU>:-Wno-mismatched-new-delete>)
 include(folders.cmake)
 
 # All folders in a few translation units. Most of the time to compile a folder goes into templates
-# that the other folders instantiate too. The scheduler stays apart: a test checks that its object
-# does no I/O.
+# that the other folders instantiate too. With the tests, the scheduler stays apart: one of them
+# checks that its object does no I/O.
 add_library(taskwire_tools_unity STATIC EXCLUDE_FROM_ALL ${all_sources})
 set_target_properties(taskwire_tools_unity PROPERTIES UNITY_BUILD ON UNITY_BUILD_MODE GROUP)
 foreach(source IN LISTS all_sources)
-    if(source MATCHES "^commands/worker/scheduler/")
+    if(TASKWIRE_BUILD_TESTS AND source MATCHES "^commands/worker/scheduler/")
         set_source_files_properties(${source} PROPERTIES UNITY_GROUP scheduler)
     elseif(source MATCHES "^(commands/worker|common/(health|io|process))/")
         set_source_files_properties(${source} PROPERTIES UNITY_GROUP worker)
