@@ -17,36 +17,36 @@ set(client_sources
     taskwire/publisher.cpp
     taskwire/trace_context.cpp
     taskwire/uri.cpp
-    taskwire/detail/channel_core.cpp
-    taskwire/detail/client_core.cpp
-    taskwire/detail/client_reporting.cpp
-    taskwire/detail/client_requests.cpp
-    taskwire/detail/client_restoring.cpp
-    taskwire/detail/commit_wait.cpp
-    taskwire/detail/completion_queue.cpp
-    taskwire/detail/connection_core.cpp
-    taskwire/detail/connector.cpp
-    taskwire/detail/consumer_core.cpp
-    taskwire/detail/consumer_life.cpp
-    taskwire/detail/handler_pool.cpp
-    taskwire/detail/handler_pool_settling.cpp
-    taskwire/detail/login_certificate.cpp
-    taskwire/detail/process.cpp
-    taskwire/detail/publisher_core.cpp
-    taskwire/detail/records.cpp
-    taskwire/detail/remote_call.cpp
-    taskwire/detail/rpc_core.cpp
-    taskwire/detail/rpc_reply.cpp
-    taskwire/detail/server_version.cpp
-    taskwire/detail/session.cpp
-    taskwire/detail/session_connecting.cpp
-    taskwire/detail/session_credentials.cpp
-    taskwire/detail/session_routing.cpp
-    taskwire/detail/stream.cpp
-    taskwire/detail/tls_context.cpp
-    taskwire/detail/tls_failure.cpp
-    taskwire/detail/tls_stream.cpp
-    taskwire/detail/trust_store.cpp
+    taskwire/detail/async/completion_queue.cpp
+    taskwire/detail/async/process.cpp
+    taskwire/detail/async/records.cpp
+    taskwire/detail/calls/rpc_core.cpp
+    taskwire/detail/calls/rpc_reply.cpp
+    taskwire/detail/consuming/commit_wait.cpp
+    taskwire/detail/consuming/consumer_core.cpp
+    taskwire/detail/consuming/consumer_life.cpp
+    taskwire/detail/consuming/handler_pool.cpp
+    taskwire/detail/consuming/handler_pool_settling.cpp
+    taskwire/detail/consuming/remote_call.cpp
+    taskwire/detail/publishing/publisher_core.cpp
+    taskwire/detail/recovery/client_core.cpp
+    taskwire/detail/recovery/client_reporting.cpp
+    taskwire/detail/recovery/client_requests.cpp
+    taskwire/detail/recovery/client_restoring.cpp
+    taskwire/detail/recovery/login_certificate.cpp
+    taskwire/detail/session/channel_core.cpp
+    taskwire/detail/session/connection_core.cpp
+    taskwire/detail/session/server_version.cpp
+    taskwire/detail/session/session.cpp
+    taskwire/detail/session/session_connecting.cpp
+    taskwire/detail/session/session_credentials.cpp
+    taskwire/detail/session/session_routing.cpp
+    taskwire/detail/transport/connector.cpp
+    taskwire/detail/transport/stream.cpp
+    taskwire/detail/transport/tls_context.cpp
+    taskwire/detail/transport/tls_failure.cpp
+    taskwire/detail/transport/tls_stream.cpp
+    taskwire/detail/transport/trust_store.cpp
 )
 set(task_format_sources
     taskwire/detail/task_format/broker_version.cpp
@@ -62,10 +62,10 @@ set(blocking_sources
     taskwire/blocking.cpp
     taskwire/blocking_client.cpp
     taskwire/blocking_reply.cpp
-    taskwire/detail/blocking_context.cpp
-    taskwire/detail/callback_thread.cpp
-    taskwire/detail/shared_loop.cpp
-    taskwire/detail/signal_watch.cpp
+    taskwire/detail/blocking/blocking_context.cpp
+    taskwire/detail/blocking/callback_thread.cpp
+    taskwire/detail/blocking/shared_loop.cpp
+    taskwire/detail/blocking/signal_watch.cpp
 )
 set(loop_sources
     taskwire/loop_client.cpp
@@ -76,14 +76,14 @@ set(loop_sources
     taskwire/detail/loop/loop_publisher.cpp
     taskwire/detail/loop/option_callbacks.cpp
 )
-set(reply_sources taskwire/detail/reply_queues.cpp)
+set(reply_sources taskwire/detail/calls/reply_queues.cpp)
 set(work_queue_sources
     taskwire/task.cpp
     taskwire/work_queue.cpp
-    taskwire/detail/task_request.cpp
-    taskwire/detail/work_queue_core.cpp
-    taskwire/detail/work_queue_ending.cpp
-    taskwire/detail/work_queue_topology.cpp
+    taskwire/detail/calls/task_request.cpp
+    taskwire/detail/calls/work_queue_core.cpp
+    taskwire/detail/calls/work_queue_ending.cpp
+    taskwire/detail/calls/work_queue_topology.cpp
 )
 add_library(taskwire_client STATIC ${client_sources} ${task_format_sources} ${reply_sources})
 if(NOT TASKWIRE_PROGRAM_ONLY)
@@ -95,7 +95,7 @@ foreach(part IN ITEMS client task_format reply blocking work_queue loop)
     set_source_files_properties(${${part}_sources} PROPERTIES UNITY_GROUP ${part})
 endforeach()
 if(WIN32)
-    target_sources(taskwire_client PRIVATE taskwire/detail/windows_roots.cpp)
+    target_sources(taskwire_client PRIVATE taskwire/detail/transport/windows_roots.cpp)
     target_link_libraries(taskwire_client PUBLIC crypt32)
 endif()
 add_library(taskwire::client ALIAS taskwire_client)

@@ -60,7 +60,7 @@ set(TASKWIRE_PUBLIC_DEFINITIONS ${definitions} PARENT_SCOPE)
 
 # Only an archive that other projects link needs a second, public copy of Asio.
 if(hide_asio AND (TASKWIRE_INSTALL OR NOT PROJECT_IS_TOP_LEVEL))
-    add_library(taskwire_public_asio OBJECT taskwire/detail/public_asio.cpp)
+    add_library(taskwire_public_asio OBJECT taskwire/detail/async/public_asio.cpp)
     set_target_properties(taskwire_public_asio PROPERTIES POSITION_INDEPENDENT_CODE ON UNITY_BUILD OFF)
     target_compile_definitions(taskwire_public_asio PRIVATE ${definitions} ${own_definitions})
     target_include_directories(taskwire_public_asio SYSTEM PRIVATE ${bridge} ${TASKWIRE_ASIO_INCLUDE_DIR})

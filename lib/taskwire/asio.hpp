@@ -17,9 +17,9 @@
 #include <asio/use_future.hpp>
 #include <asio/version.hpp>
 
-// Only hand-written build files define these: see detail/public_asio.cpp.
+// Only hand-written build files define these: see detail/async/public_asio.cpp.
 #if defined(TASKWIRE_INSTALLED) && defined(ASIO_SEPARATE_COMPILATION) && defined(__ELF__)
-#include <taskwire/detail/asio_linkage.hpp>
+#include <taskwire/detail/async/asio_linkage.hpp>
 #endif
 
 // Without this macro Asio's choice of allocation functions depends on the headers before it: one

@@ -3,7 +3,7 @@
 
 #include <functional>
 
-#include <taskwire/detail/blocking_states.hpp>
+#include <taskwire/detail/blocking/blocking_states.hpp>
 
 namespace taskwire::blocking {
 

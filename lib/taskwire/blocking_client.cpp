@@ -5,8 +5,8 @@
 #include <vector>
 
 #include <taskwire/channel.hpp>
-#include <taskwire/detail/blocking_states.hpp>
-#include <taskwire/detail/signal_watch.hpp>
+#include <taskwire/detail/blocking/blocking_states.hpp>
+#include <taskwire/detail/blocking/signal_watch.hpp>
 
 namespace taskwire::blocking {
 

@@ -1,9 +1,9 @@
 // The blocking RPC server: `consumer::reply`.
 #include <taskwire/blocking.hpp>
 
-#include <taskwire/detail/blocking_states.hpp>
-#include <taskwire/detail/channel_core.hpp>
-#include <taskwire/detail/rpc_reply.hpp>
+#include <taskwire/detail/blocking/blocking_states.hpp>
+#include <taskwire/detail/calls/rpc_reply.hpp>
+#include <taskwire/detail/session/channel_core.hpp>
 
 namespace taskwire::blocking {
 namespace {

@@ -3,9 +3,9 @@
 #include <memory>
 #include <string_view>
 
-#include <taskwire/detail/channel_core.hpp>
-#include <taskwire/detail/handle.hpp>
-#include <taskwire/detail/initiate.hpp>
+#include <taskwire/detail/async/handle.hpp>
+#include <taskwire/detail/async/initiate.hpp>
+#include <taskwire/detail/session/channel_core.hpp>
 #include <taskwire/message.hpp>
 #include <taskwire/message_properties.hpp>
 #include <taskwire/owned.hpp>

@@ -6,8 +6,8 @@
 
 #include <taskwire/client_options.hpp>
 #include <taskwire/consumer.hpp>
-#include <taskwire/detail/client_core.hpp>
-#include <taskwire/detail/settling.hpp>
+#include <taskwire/detail/consuming/settling.hpp>
+#include <taskwire/detail/recovery/client_core.hpp>
 #include <taskwire/publisher.hpp>
 
 namespace taskwire {

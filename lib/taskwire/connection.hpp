@@ -4,8 +4,8 @@
 
 #include <taskwire/channel.hpp>
 #include <taskwire/connect_options.hpp>
-#include <taskwire/detail/connection_core.hpp>
-#include <taskwire/detail/handle.hpp>
+#include <taskwire/detail/async/handle.hpp>
+#include <taskwire/detail/session/connection_core.hpp>
 #include <taskwire/version.hpp>
 
 namespace taskwire {

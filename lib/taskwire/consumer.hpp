@@ -6,8 +6,8 @@
 #include <string_view>
 
 #include <taskwire/connection.hpp>
-#include <taskwire/detail/consumer_core.hpp>
-#include <taskwire/detail/settling.hpp>
+#include <taskwire/detail/consuming/consumer_core.hpp>
+#include <taskwire/detail/consuming/settling.hpp>
 
 namespace taskwire {
 

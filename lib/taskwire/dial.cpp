@@ -3,8 +3,8 @@
 #include <asio/bind_cancellation_slot.hpp>
 #include <asio/co_spawn.hpp>
 
-#include <taskwire/detail/completion_queue.hpp>
-#include <taskwire/detail/connector.hpp>
+#include <taskwire/detail/async/completion_queue.hpp>
+#include <taskwire/detail/transport/connector.hpp>
 #include <taskwire/failure.hpp>
 
 namespace taskwire {

@@ -10,7 +10,7 @@
 #include <asio/ip/tcp.hpp>
 
 #include <taskwire/connect_options.hpp>
-#include <taskwire/detail/own_stream.hpp>
+#include <taskwire/detail/transport/own_stream.hpp>
 
 namespace taskwire {
 

@@ -5,8 +5,8 @@
 #include <atomic>
 
 #include <taskwire/channel.hpp>
+#include <taskwire/detail/async/process.hpp>
 #include <taskwire/detail/loop/loop_core.hpp>
-#include <taskwire/detail/process.hpp>
 
 namespace taskwire {
 namespace {

@@ -11,7 +11,7 @@
 #include <taskwire/body_view.hpp>
 #include <taskwire/client_options.hpp>
 #include <taskwire/consumer_options.hpp>
-#include <taskwire/detail/callback.hpp>
+#include <taskwire/detail/async/callback.hpp>
 #include <taskwire/message.hpp>
 #include <taskwire/message_properties.hpp>
 #include <taskwire/owned.hpp>

@@ -4,8 +4,8 @@
 #include <string>
 
 #include <taskwire/connection.hpp>
-#include <taskwire/detail/publisher_core.hpp>
-#include <taskwire/detail/settling.hpp>
+#include <taskwire/detail/consuming/settling.hpp>
+#include <taskwire/detail/publishing/publisher_core.hpp>
 #include <taskwire/message.hpp>
 #include <taskwire/settle_result.hpp>
 

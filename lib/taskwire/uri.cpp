@@ -1,6 +1,6 @@
 #include <taskwire/uri.hpp>
 
-#include <taskwire/detail/percent.hpp>
+#include <taskwire/detail/transport/percent.hpp>
 
 #include <algorithm>
 #include <charconv>

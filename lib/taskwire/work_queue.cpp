@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <functional>
 
-#include <taskwire/detail/blocking_member.hpp>
+#include <taskwire/detail/blocking/blocking_member.hpp>
 
 namespace taskwire::detail {
 

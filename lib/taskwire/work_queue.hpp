@@ -7,7 +7,7 @@
 #include <taskwire/blocking.hpp>
 #include <taskwire/body_view.hpp>
 #include <taskwire/client.hpp>
-#include <taskwire/detail/work_queue_core.hpp>
+#include <taskwire/detail/calls/work_queue_core.hpp>
 #include <taskwire/task.hpp>
 
 namespace taskwire {

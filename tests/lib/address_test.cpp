@@ -10,7 +10,7 @@
 
 #include <asio/error.hpp>
 
-#include <taskwire/detail/connector.hpp>
+#include <taskwire/detail/transport/connector.hpp>
 
 #include "client.hpp"
 

@@ -94,7 +94,7 @@ AWAITED_IN_PLACE = re.compile(r"\b(if|while|switch|for)\s*\(.*co_await|co_return
 def forbidden(path, number, line):
     code = re.sub(r'"(\\.|[^"\\])*"', '""', line).split("//")[0]
     if re.search(r"\bvirtual\b", code):
-        yield number, "virtual: type erasure is in detail/callback.hpp"
+        yield number, "virtual: type erasure is in detail/async/callback.hpp"
     if FORBIDDEN_MACRO.search(code):
         yield number, "a macro other than an attribute or the version"
     if "tests" not in path.parts and AWAITED_IN_PLACE.search(code):

@@ -2,7 +2,7 @@
 #include <fstream>
 #include <sstream>
 
-#include <taskwire/detail/login_certificate.hpp>
+#include <taskwire/detail/recovery/login_certificate.hpp>
 
 #include "played.hpp"
 #include "tls_identity.hpp"

@@ -4,7 +4,7 @@
 
 #include <lib/testing/site.hpp>
 #include <taskwire/connection.hpp>
-#include <taskwire/detail/server_version.hpp>
+#include <taskwire/detail/session/server_version.hpp>
 
 namespace taskwire::test {
 namespace {

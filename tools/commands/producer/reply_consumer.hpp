@@ -6,7 +6,7 @@
 #include <queues/broker/connection_watch.hpp>
 
 #include <taskwire/client.hpp>
-#include <taskwire/detail/reply_queues.hpp>
+#include <taskwire/detail/calls/reply_queues.hpp>
 
 #include <functional>
 #include <map>

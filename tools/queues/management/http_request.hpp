@@ -2,7 +2,7 @@
 
 #include <common/io/wake_up.hpp>
 
-#include <taskwire/detail/connector.hpp>
+#include <taskwire/detail/transport/connector.hpp>
 
 #include <http_parser.h>
 

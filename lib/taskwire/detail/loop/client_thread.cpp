@@ -2,8 +2,8 @@
 
 #include <asio/executor_work_guard.hpp>
 
-#include <taskwire/detail/own_handler_cache.hpp>
-#include <taskwire/detail/process.hpp>
+#include <taskwire/detail/async/own_handler_cache.hpp>
+#include <taskwire/detail/async/process.hpp>
 
 namespace taskwire::detail {
 

@@ -9,7 +9,7 @@
 
 #include <asio/io_context.hpp>
 
-#include <taskwire/detail/completion_queue.hpp>
+#include <taskwire/detail/async/completion_queue.hpp>
 #include <taskwire/detail/loop/dispatch_queue.hpp>
 
 namespace taskwire::detail {

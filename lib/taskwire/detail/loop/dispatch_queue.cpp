@@ -9,7 +9,7 @@
 #include <cerrno>
 #include <system_error>
 
-#include <taskwire/detail/completion_queue.hpp>
+#include <taskwire/detail/async/completion_queue.hpp>
 
 namespace taskwire::detail {
 namespace {

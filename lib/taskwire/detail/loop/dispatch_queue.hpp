@@ -9,7 +9,7 @@
 #include <memory>
 #include <mutex>
 
-#include <taskwire/detail/callback.hpp>
+#include <taskwire/detail/async/callback.hpp>
 
 namespace taskwire::detail {
 

@@ -1,9 +1,9 @@
 #include <taskwire/detail/loop/loop_consumers.hpp>
 
-#include <taskwire/detail/channel_core.hpp>
-#include <taskwire/detail/commit_wait.hpp>
-#include <taskwire/detail/epoch_range.hpp>
-#include <taskwire/detail/session.hpp>
+#include <taskwire/detail/consuming/commit_wait.hpp>
+#include <taskwire/detail/session/channel_core.hpp>
+#include <taskwire/detail/session/epoch_range.hpp>
+#include <taskwire/detail/session/session.hpp>
 
 namespace taskwire::detail {
 

@@ -6,8 +6,8 @@
 #include <memory>
 #include <set>
 
-#include <taskwire/detail/client_core.hpp>
 #include <taskwire/detail/loop/client_thread.hpp>
+#include <taskwire/detail/recovery/client_core.hpp>
 
 namespace taskwire::detail {
 

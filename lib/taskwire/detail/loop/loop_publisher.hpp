@@ -6,7 +6,7 @@
 
 #include <asio/steady_timer.hpp>
 
-#include <taskwire/detail/client_core.hpp>
+#include <taskwire/detail/recovery/client_core.hpp>
 
 namespace taskwire::detail {
 

@@ -3,7 +3,7 @@
 #include <memory>
 
 #include <taskwire/client_options.hpp>
-#include <taskwire/detail/callback_host.hpp>
+#include <taskwire/detail/async/callback_host.hpp>
 #include <taskwire/detail/loop/client_thread.hpp>
 
 namespace taskwire::detail {

@@ -1,6 +1,6 @@
 #include <taskwire/detail/task_format/broker_version.hpp>
 
-#include <taskwire/detail/server_version.hpp>
+#include <taskwire/detail/session/server_version.hpp>
 
 namespace taskwire::detail::task_format {
 

@@ -6,7 +6,7 @@
 #include <asio/execution_context.hpp>
 #include <asio/steady_timer.hpp>
 
-#include <taskwire/detail/callback_host.hpp>
+#include <taskwire/detail/async/callback_host.hpp>
 #include <taskwire/detail/test_broker/shared_server.hpp>
 #include <taskwire/dial.hpp>
 

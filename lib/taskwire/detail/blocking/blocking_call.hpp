@@ -1,0 +1,143 @@
+#pragma once
+
+#include <algorithm>
+#include <memory>
+#include <string>
+
+#include <taskwire/blocking.hpp>
+#include <taskwire/detail/async/process.hpp>
+#include <taskwire/detail/blocking/blocking_context.hpp>
+
+namespace taskwire::detail {
+
+/// The base of what the copies of a blocking handle share.
+struct blocking_state {
+    std::shared_ptr<blocking_context> context;
+};
+
+/// Throws if a handle is default-constructed, moved from, or inherited through fork.
+template <class State>
+State& require_state(const std::shared_ptr<State>& state) {
+    if (!state || state->context->origin.is_inherited()) [[unlikely]]
+        throw_unusable_handle(!state);
+    return *state;
+}
+
+/// One call of a blocking handle: it holds the lock, and turns a core's operation into a wait.
+class blocking_call {
+  public:
+    /// A call that does not wait.
+    explicit blocking_call(std::shared_ptr<const blocking_state> of)
+        : blocking_call(std::move(of), {}, false) {}
+    /// A call that may wait. It begins with a cancellation point.
+    blocking_call(std::shared_ptr<const blocking_state> of, blocking::timeout within)
+        : blocking_call(std::move(of), within, true) {}
+
+    /// See `shared_loop::visit::linger`.
+    void linger() { visit_.linger(); }
+
+    /// Calls `start(operation, done)` and waits for `done`, whose arguments go to `take`. False if
+    /// the wait ended first: the operation is then cancelled, and `take` gets what that causes.
+    template <class Core, class Start, class Take>
+    bool await(Core& core, const Start& start, Take take, bool is_stoppable = false) {
+        const shared_loop::wait waiting{loop_};
+        const auto& ticket = waiting.get_ticket();
+        bool is_done = false;
+        start(ticket.operation, [ticket, &take, &is_done](auto&&... results) {
+            if (!ticket.redeem())
+                return;
+            take(std::forward<decltype(results)>(results)...);
+            is_done = true;
+        });
+        const auto deadline = deadline_after(longest_);
+        if (is_stoppable)
+            wait_cancellably(waiting, deadline, core, is_done);
+        else
+            waiting.until(deadline, false);
+        if (is_done)
+            return true;
+        core.cancel(ticket.operation);
+        return false;
+    }
+
+    /// Like `await` for an operation that completes with (failure, results…), but throws a failure,
+    /// and the end of the time, in which it names what was `awaited`.
+    template <class Core, class Start, class Take>
+    void demand(std::string_view awaited, Core& core, const Start& start, Take take) {
+        failure fault;
+        const bool in_time = await(core, start, [&](const failure& what, auto&&... results) {
+            fault = what;
+            if (!what)
+                take(std::forward<decltype(results)>(results)...);
+        });
+        if (!in_time)
+            throw error{failure_with(errc::request_timed_out, waited_for(awaited))};
+        if (fault)
+            throw error{fault};
+    }
+    template <class Core, class Start>
+    void demand(std::string_view awaited, Core& core, const Start& start) {
+        demand(awaited, core, start, [] {});
+    }
+
+    std::string waited_for(std::string_view awaited) const {
+        return "waited " + std::to_string(longest_.count()) + " ms for " + std::string{awaited};
+    }
+
+  private:
+    /// How often a wait that may be endless looks for `pthread_cancel`.
+    static constexpr std::chrono::milliseconds cancellation_interval{500};
+
+    /// The part of a call that outlasts the lock.
+    struct scope {
+        scope(std::shared_ptr<const blocking_state> of, bool may_wait)
+            : state(std::move(of)), context(*require_state(state).context) {
+            if (context.loop.is_entered() || context.callbacks.is_current()) [[unlikely]]
+                throw error{failure_with(make_error_code(std::errc::resource_deadlock_would_occur),
+                                         "a callback has called its own blocking client; leave "
+                                         "that to another thread")};
+            if (may_wait)
+                cancellation.cancellation_point();
+        }
+        ~scope() { context.callbacks.catch_up(); }
+
+        cancellation_deferred cancellation;
+        /// An owner, since `std::exit` in another thread destroys a global handle during the call.
+        std::shared_ptr<const blocking_state> state;
+        blocking_context& context;
+    };
+
+    blocking_call(std::shared_ptr<const blocking_state> of, blocking::timeout within, bool may_wait)
+        : scope_(std::move(of), may_wait),
+          loop_(scope_.context.loop),
+          visit_(loop_),
+          longest_(within.value_or(scope_.context.call_timeout)) {
+        loop_.pass_exception_on();
+        scope_.context.on_call();
+    }
+
+    template <class Core>
+    void wait_cancellably(const shared_loop::wait& waiting, time_point deadline, Core& core,
+                          const bool& is_done) {
+        while (true) {
+            const auto until = std::min(deadline, coarse_now() + cancellation_interval);
+            waiting.until(until, true);
+            if (is_done || until == deadline || loop_.is_stopped())
+                return;
+            try {
+                scope_.cancellation.cancellation_point();
+            } catch (...) { // the thread ends: the next delivery is for another one
+                core.cancel(waiting.get_ticket().operation);
+                throw;
+            }
+            waiting.renew();
+        }
+    }
+
+    scope scope_;
+    shared_loop& loop_;
+    shared_loop::visit visit_;
+    std::chrono::milliseconds longest_;
+};
+
+} // namespace taskwire::detail

@@ -1,0 +1,61 @@
+#pragma once
+
+#include <functional>
+#include <memory>
+
+#include <taskwire/detail/blocking/blocking_call.hpp>
+#include <taskwire/detail/publishing/window_halves.hpp>
+#include <taskwire/detail/recovery/client_core.hpp>
+
+namespace taskwire::detail {
+
+/// The part of a blocking client's state that its publishers, consumers and other handles use.
+struct blocking_owner : blocking_state {
+    handle<client_core> held{};
+};
+
+/// Creates the state of a handle. It is never destroyed where its destructor could not use the
+/// loop: in a forked child, or when `std::exit` was called from inside the loop.
+template <class State, class... Arguments>
+std::shared_ptr<State> make_blocking_state(Arguments&&... arguments) {
+    return {new State{std::forward<Arguments>(arguments)...}, [](const State* state) {
+                const cancellation_deferred uninterrupted;
+                if (!state->context->origin.is_inherited() && !state->context->loop.is_entered())
+                    delete state;
+            }};
+}
+
+/// A publisher, consumer, RPC client or work queue of a blocking client. Destroying it starts a
+/// close in the background.
+template <class Core>
+struct blocking_member : blocking_state {
+    blocking_member(std::shared_ptr<const blocking_state> owner, handle<Core> core_handle)
+        : blocking_state(*owner), client(std::move(owner)), held(std::move(core_handle)) {}
+    ~blocking_member() {
+        const shared_loop::visit locked{context->loop};
+        held = {};
+    }
+    Core& core() const { return *held.core(); }
+
+    /// Counts a message or settlement. Returns true if it completes half of the window and should
+    /// be written at once. With several threads it returns false, because they keep the broker busy
+    /// anyway.
+    bool completes_half(std::size_t window) {
+        return !context->loop.is_shared() && halves.add(window);
+    }
+
+    std::shared_ptr<const blocking_state> client; ///< keeps the client open
+    handle<Core> held;
+    window_halves halves;
+};
+
+/// Calls an operation of a handle's core that has no result.
+template <class State, class Operation, class... Arguments>
+void await_operation(const std::shared_ptr<State>& state, std::string_view awaited,
+                     blocking::timeout within, Operation operation, Arguments... arguments) {
+    blocking_call call{state, within};
+    auto& core = state->core();
+    call.demand(awaited, core, std::bind_front(operation, &core, arguments...));
+}
+
+} // namespace taskwire::detail

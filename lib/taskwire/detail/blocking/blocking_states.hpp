@@ -1,0 +1,46 @@
+#pragma once
+
+#include <taskwire/detail/blocking/blocking_member.hpp>
+#include <taskwire/detail/calls/rpc_core.hpp>
+
+/// The states of the handles that a blocking client opens.
+namespace taskwire::blocking {
+
+struct publisher::state : detail::blocking_member<detail::publisher_core> {
+    using blocking_member::blocking_member;
+};
+
+struct consumer::state : detail::blocking_member<detail::consumer_core> {
+    using blocking_member::blocking_member;
+
+    /// The write is delayed only while further deliveries are buffered. Otherwise the broker may be
+    /// waiting for this settlement before it delivers more.
+    template <class Method>
+    static settle_result settle(const std::shared_ptr<state>& self, delivery_id message,
+                                const Method& method) {
+        detail::blocking_call call{self};
+        auto& core = self->core();
+        if (!self->completes_half(core.options().prefetch_count) && core.has_ready())
+            call.linger();
+        return core.settle(message.channel, method);
+    }
+
+    /// The broker does not deliver `no_ack` messages again, so a stop must not hide the last ones.
+    bool ignores_stop() const {
+        return core().options().no_ack && (is_cancelled || core().has_ended());
+    }
+
+    publish_outcome publish_reply(std::string_view address,
+                                  const spec::basic::properties& properties, body_view body,
+                                  timeout within);
+
+    bool is_cancelled = false;
+    blocking::client owner;
+    std::vector<publisher> idle_publishers; ///< for replies; guarded by the loop's lock
+};
+
+struct rpc_client::state : detail::blocking_member<detail::rpc_core> {
+    using blocking_member::blocking_member;
+};
+
+} // namespace taskwire::blocking

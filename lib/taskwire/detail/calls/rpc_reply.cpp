@@ -1,0 +1,17 @@
+#include <taskwire/detail/calls/rpc_reply.hpp>
+
+namespace taskwire::detail {
+
+response error_response(std::string_view text) {
+    constexpr std::size_t text_size_max = 1'024; // so that the reply fits the smallest frame
+    response result;
+    result.headers.append(call_error_header, text.substr(0, text_size_max));
+    return result;
+}
+
+bool is_repeated_direct_request(const delivery& request) {
+    return request.redelivered() &&
+           request.properties().reply_to.value_or("").starts_with("amq.rabbitmq.reply-to.");
+}
+
+} // namespace taskwire::detail

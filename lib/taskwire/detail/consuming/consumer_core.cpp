@@ -1,0 +1,280 @@
+#include <taskwire/detail/consuming/consumer_core.hpp>
+
+#include <taskwire/detail/calls/rpc_core.hpp>
+#include <taskwire/detail/consuming/handler_pool.hpp>
+#include <taskwire/detail/session/channel_core.hpp>
+#include <taskwire/detail/session/session.hpp>
+
+namespace taskwire::detail {
+namespace {
+
+bool is_multiple(const spec::basic::reject& /*settlement*/) {
+    return false;
+}
+template <class Method>
+bool is_multiple(const Method& settlement) {
+    return settlement.multiple;
+}
+
+} // namespace
+
+void consumer_core::next(operation_id operation, delivery_callback done) {
+    if (has_ready())
+        return done.call_in_place({}, take());
+    if (ended_)
+        return done(ended_, {});
+    waiters_.add(operation, std::move(done));
+}
+
+/// The timer only ends the wait: whether a delivery or the timer is first is decided on the strand.
+void consumer_core::next_within(duration longest, operation_id operation,
+                                optional_delivery_callback done) {
+    if (has_ready())
+        return done({}, take());
+    if (ended_ || longest <= duration::zero())
+        return done(ended_, std::nullopt);
+    struct limit {
+        asio::steady_timer timer;
+        bool is_over = false;
+    };
+    const auto until = std::make_shared<limit>(limit{asio::steady_timer{get_strand(), longest}});
+    const auto waiter = operation != 0 ? operation : next_operation();
+    waiters_.add(waiter,
+                 [until, done = std::move(done)](const failure& what, delivery&& got) mutable {
+                     until->timer.cancel();
+                     if (until->is_over)
+                         done({}, std::nullopt);
+                     else
+                         done(what, what ? std::nullopt : std::optional{std::move(got)});
+                 });
+    until->timer.async_wait([self = shared_from_this(), until, waiter](std::error_code stopped) {
+        if (stopped)
+            return;
+        until->is_over = true;
+        self->waiters_.cancel(waiter);
+    });
+}
+
+delivery consumer_core::take() {
+    auto first = ready_.pop_front();
+    ready_bytes_ -= first.size();
+    if (holds_input_up_) [[unlikely]]
+        pace();
+    return first;
+}
+
+bool consumer_core::is_stale(delivery_id which) const {
+    return !what_.options.no_ack &&
+           !channel_->owner().machine().is_unacknowledged(which.channel, which.delivery_tag);
+}
+
+/// A stream never sets `redelivered`.
+bool consumer_core::may_be_from_stream(const delivery& message) const {
+    return position_.is_possible() && !what_.options.no_ack && !message.redelivered();
+}
+
+template <class Method>
+settle_result consumer_core::settle(proto::channel_id where, const Method& method) {
+    if (!channel_)
+        return settle_result::stale;
+    const auto result = to_settle_result(channel_->owner().send(where, method));
+    if (position_.is_possible() && result == settle_result::sent && where == channel_->id())
+        position_.settled(method.delivery_tag, is_multiple(method));
+    return result;
+}
+
+void consumer_core::request(proto::encoded_method method, operation_id operation,
+                            reply_callback done) {
+    if (!channel_)
+        return done({errc::channel_closed}, nullptr);
+    channel_->request(std::move(method), operation, std::move(done));
+}
+
+void consumer_core::close(operation_id operation, close_callback done) {
+    const auto on = channel_;
+    if (!on || on->reason()) {
+        end({errc::channel_closed});
+        return done({});
+    }
+    if (const auto pool = pool_.lock())
+        pool->on_closing();
+    leave_keeper(); // not to be started again
+    let_input_go(); // what still comes is dropped
+    // It ends with its channel, even if it has not begun there.
+    on->attach(consumer_tag_, shared_from_this());
+    on->close(operation, std::move(done));
+    drop_stale_deliveries();
+}
+
+void consumer_core::drain(const drain_request& request, operation_id operation,
+                          close_callback done) {
+    if (const auto pool = pool_.lock())
+        pool->drain(request, operation, std::move(done));
+    else
+        close(operation, std::move(done));
+}
+
+void consumer_core::leave_keeper() {
+    if (const auto by = std::exchange(keeper_, {}); by.on_ended)
+        by.on_ended();
+}
+
+void consumer_core::release(std::shared_ptr<void> held) {
+    close_callback done = [held = std::move(held)](const failure&) {};
+    if (shares_channel_)
+        return stop(0, std::move(done));
+    close(0, std::move(done));
+}
+
+void consumer_core::cancel(operation_id operation) {
+    if (const auto pool = pool_.lock(); pool && pool->cancel(operation))
+        return;
+    if (!waiters_.cancel(operation) && !aim_waiters_.cancel(operation) &&
+        !stop_waiters_.cancel(operation) && channel_)
+        channel_->cancel(operation);
+}
+
+void consumer_core::abandon() {
+    keeper_ = {};
+    waiters_.abandon();
+    aim_waiters_.abandon();
+    stop_waiters_.abandon();
+    if (const auto calls = std::exchange(calls_, nullptr))
+        calls->abandon();
+}
+
+void consumer_core::on_delivery(const proto::event::delivery& arrived) {
+    life_.shorten_pause();
+    if (demand_ > 0 && --demand_ == 0) [[unlikely]]
+        pause_when_full();
+    delivery message{arrived.channel, arrived.method, *arrived.message};
+    if (position_.is_possible())
+        position_.delivered(message.delivery_tag(), message.stream_offset());
+    if (!waiters_.empty())
+        return waiters_.complete_first({}, std::move(message));
+    if (ended_)
+        return; // the channel is closing
+    if (calls_)
+        return calls_->on_reply(std::move(message));
+    const bool is_paced = what_.options.on_overflow == on_overflow::stop_reading;
+    if (!is_paced && ready_.size() >= what_.options.delivery_count_max)
+        return overflow("delivery_count_max (" + std::to_string(what_.options.delivery_count_max) +
+                        ")");
+    if (!is_paced && !ready_.empty() &&
+        ready_bytes_ + message.size() > what_.options.delivery_bytes_max)
+        return overflow("delivery_bytes_max (" + std::to_string(what_.options.delivery_bytes_max) +
+                        ") bytes of");
+    ready_bytes_ += message.size();
+    ready_.extend() = std::move(message);
+    if (is_paced)
+        pace();
+}
+
+/// Holds the connection's input up while too much waits, and no longer: RabbitMQ drops a connection
+/// that reads nothing for 30 s.
+void consumer_core::pace() {
+    const bool is_full = ready_.size() > 1 && (ready_.size() > what_.options.delivery_count_max ||
+                                               ready_bytes_ > what_.options.delivery_bytes_max);
+    if (!is_full)
+        return let_input_go();
+    if (!std::exchange(holds_input_up_, true))
+        channel_->owner().hold_input_up(true);
+}
+
+void consumer_core::let_input_go() {
+    if (std::exchange(holds_input_up_, false))
+        channel_->owner().hold_input_up(false);
+}
+
+/// The broker sends faster than deliveries are taken: closes the channel to bound the memory.
+void consumer_core::overflow(std::string_view limit) {
+    close_reason why{errc::channel_closed,
+                     "more than " + std::string{limit} + " deliveries waited to be taken", false,
+                     spec::basic::deliver::id};
+    end({why.code, std::make_shared<const close_reason>(std::move(why))});
+    channel_->owner().close_channel(channel_->id());
+}
+
+/// Drops the waiting deliveries that the broker has taken back.
+void consumer_core::drop_stale_deliveries() {
+    for (auto left = ready_.size(); left > 0; --left) {
+        auto first = ready_.pop_front();
+        if (is_stale(first))
+            ready_bytes_ -= first.size();
+        else
+            ready_.push_back(std::move(first));
+    }
+    if (holds_input_up_)
+        pace();
+    notify_pool();
+}
+
+void consumer_core::notify_pool() const {
+    if (const auto pool = pool_.lock())
+        pool->on_consumer_interrupted();
+}
+
+void consumer_core::end(failure why) {
+    if (!ended_ || (channel_ && channel_->reason() && !ended_.reason))
+        ended_ = std::move(why);
+    again_.cancel();
+    leave_keeper();
+    waiters_.complete_all(ended_);
+    aim_waiters_.complete_all(ended_);
+    why_ended_.set(ended_);
+    if (const auto calls = std::exchange(calls_, nullptr))
+        calls->end(ended_);
+    notify_pool();
+}
+
+asio::awaitable<delivery> wait_next(std::shared_ptr<consumer_core> core) {
+    auto& queue = core->queue();
+    if (queue.on_strand() && core->has_ready() && queue.may_go_on())
+        co_return core->take();
+    auto arrived = co_await initiate<delivery>(
+        core, asio::use_awaitable, [](consumer_core& self, operation_id operation, auto done) {
+            self.next(operation, std::move(done));
+        });
+    co_return arrived;
+}
+
+template <class Method>
+asio::awaitable<settle_result> settle(std::shared_ptr<consumer_core> core, proto::channel_id where,
+                                      Method method) {
+    if (core->queue().on_strand())
+        co_return core->settle(where, method);
+    const auto result = co_await initiate_value<settle_result>(
+        core, asio::use_awaitable, [method, where](consumer_core& self, operation_id, auto done) {
+            done(self.settle(where, method));
+        });
+    co_return result;
+}
+
+template settle_result consumer_core::settle(proto::channel_id, const spec::basic::ack&);
+template settle_result consumer_core::settle(proto::channel_id, const spec::basic::nack&);
+template settle_result consumer_core::settle(proto::channel_id, const spec::basic::reject&);
+template asio::awaitable<settle_result> settle(std::shared_ptr<consumer_core>, proto::channel_id,
+                                               spec::basic::ack);
+template asio::awaitable<settle_result> settle(std::shared_ptr<consumer_core>, proto::channel_id,
+                                               spec::basic::nack);
+template asio::awaitable<settle_result> settle(std::shared_ptr<consumer_core>, proto::channel_id,
+                                               spec::basic::reject);
+
+void open_consumer(connection_core& on, consumer_request wanted, operation_id operation,
+                   consumer_callback done) {
+    auto core = std::make_shared<consumer_core>(on.queue(), std::move(wanted));
+    on.open_channel(
+        operation, [core = std::move(core), operation, done = std::move(done)](
+                       const failure& what, const std::shared_ptr<channel_core>& channel) mutable {
+            if (what)
+                return done(what, nullptr);
+            core->start(channel, operation,
+                        [core, channel, done = std::move(done)](const failure& fault) mutable {
+                            if (fault)
+                                channel->release();
+                            done(fault, fault ? nullptr : core);
+                        });
+        });
+}
+
+} // namespace taskwire::detail

@@ -1,0 +1,236 @@
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <thread>
+
+#include <asio/steady_timer.hpp>
+
+#include <taskwire/consumer_options.hpp>
+#include <taskwire/detail/async/completions.hpp>
+#include <taskwire/detail/async/handle.hpp>
+#include <taskwire/detail/async/waiters.hpp>
+#include <taskwire/detail/consuming/any_handler.hpp>
+#include <taskwire/detail/session/connection_core.hpp>
+#include <taskwire/message.hpp>
+#include <taskwire/proto/stream_position.hpp>
+#include <taskwire/proto/subscription.hpp>
+#include <taskwire/settle_result.hpp>
+
+namespace taskwire::detail {
+
+class handler_pool;
+struct drain_request;
+
+/// The queue and the options of a consumer, with their bytes.
+struct consumer_request {
+    consumer_request(std::string_view from, const consumer_options& with)
+        : queue(from), consumer_tag(with.consumer_tag), arguments(with.arguments), options(with) {
+        options.consumer_tag = {};
+        options.arguments = {};
+    }
+
+    std::string queue;
+    std::string consumer_tag;
+    table arguments;
+    consumer_options options; ///< its views are empty
+};
+
+/// The deliveries of one consumer that wait to be taken, and the handlers that wait for one.
+///
+/// It ends with its channel, unless a client keeps it and starts it again on another one.
+/// *Thread safety*: only on the strand.
+class consumer_core : public std::enable_shared_from_this<consumer_core> {
+  public:
+    consumer_core(completion_queue& queue, consumer_request what)
+        : queue_(queue.shared_from_this()),
+          what_(std::move(what)),
+          again_(queue.get_strand()),
+          life_(rules()) {}
+
+    const strand& get_strand() const { return queue_->get_strand(); }
+    completion_queue& queue() const { return *queue_; }
+    const std::string& queue_name() const { return what_.queue; }
+    const std::string& consumer_tag() const { return consumer_tag_; }
+    /// No delivery will come any more.
+    bool has_ended() const { return static_cast<bool>(ended_); }
+    const failure& ended() const { return ended_; }
+    const final_reason& why_ended() const { return why_ended_; }
+    const consumer_options& options() const { return what_.options; }
+    /// The present or last one.
+    const std::shared_ptr<channel_core>& channel() const { return channel_; }
+
+    /// All deliveries go to these calls, which also learn of each new channel and of the end.
+    void take_replies_for(std::shared_ptr<rpc_core> calls) { calls_ = std::move(calls); }
+    void run_by(std::weak_ptr<handler_pool> pool) { pool_ = std::move(pool); }
+    bool is_run() const { return !pool_.expired(); }
+
+    /// Starts, or starts again, on an open channel: qos, then consume.
+    void start(std::shared_ptr<channel_core> channel, operation_id operation, close_callback done);
+    /// Starts on a channel that has other users.
+    void join(std::shared_ptr<channel_core> channel, operation_id operation, close_callback done);
+    /// The callbacks of a client that starts it again after its connection was lost, or after a
+    /// late acknowledgement closed its channel.
+    struct keeper {
+        std::function<void(const std::string& queue)>
+            on_begun;                     ///< the first basic.consume goes out
+        std::function<void()> on_unbound; ///< it needs another channel of the same connection
+        std::function<void()> on_ended;
+        std::function<bool(std::string_view queue)> is_declared_as_non_stream;
+        std::chrono::milliseconds retry_refused_for{0};
+    };
+    void keep(keeper by) {
+        keeper_ = std::move(by);
+        life_ = proto::subscription{rules()};
+        belongs_to_client_ = true;
+    }
+    bool belongs_to_client() const { return belongs_to_client_; }
+    /// Waits for its queue after a refusal that may pass, and asks for another channel later. False
+    /// when the refusal is final, or has lasted for too long.
+    bool outlasts(const close_reason& refusal);
+    /// Was it refused only because it named an offset? It will not do so on the next channel.
+    bool was_no_stream(const close_reason& refusal) { return position_.refused(refusal); }
+    /// The broker may have counted it among the queue's consumers.
+    bool has_begun() const { return has_begun_; }
+    /// A server-named queue has another name on the new connection.
+    void rename_queue(std::string name) { what_.queue = std::move(name); }
+
+    bool has_ready() const { return !ready_.empty(); }
+    /// The first delivery that waits.
+    delivery take();
+    void next(operation_id operation, delivery_callback done);
+    /// Calls back without a delivery when none has come within `longest`.
+    void next_within(duration longest, operation_id operation, optional_delivery_callback done);
+    /// Has the broker taken that delivery back?
+    bool is_stale(delivery_id which) const;
+    /// False if the delivery certainly comes from no stream.
+    bool may_be_from_stream(const delivery& message) const;
+    bool is_certainly_stream() const { return position_.is_certain(what_.arguments); }
+    /// Asks the broker whether the queue is a stream. Calls back with or without an answer.
+    void probe_queue_type(operation_id operation, close_callback done);
+    /// Method: ack, nack or reject.
+    template <class Method>
+    settle_result settle(proto::channel_id where, const Method& method);
+    void request(proto::encoded_method method, operation_id operation, reply_callback done);
+    /// basic.cancel; deliveries that are here already can still be taken.
+    void stop(operation_id operation, close_callback done);
+    /// Pauses or resumes.
+    void aim_for(proto::subscription::aim next, operation_id operation, close_callback done);
+    void set_prefetch(std::uint16_t count, operation_id operation, close_callback done);
+    /// Subscribes again, so that the deliveries in hand do not count against the prefetch.
+    void renew_prefetch();
+    /// Does the broker send so many deliveries without an acknowledgement?
+    bool prefetches(std::uint16_t count) const;
+    /// May a second basic.consume precede the basic.cancel of the first?
+    bool may_overlap() const;
+    void drain(const drain_request& request, operation_id operation, close_callback done);
+    /// Closes the channel.
+    void close(operation_id operation, close_callback done);
+    /// The last handle is gone.
+    void release(std::shared_ptr<void> held);
+    void cancel(operation_id operation);
+    /// There will be no further channel.
+    void end(failure why);
+    /// Drops waiting handlers uncalled: the io_context is being destroyed.
+    void abandon();
+
+    void on_delivery(const proto::event::delivery& delivery);
+    void on_cancelled_by_broker(std::string_view tag);
+    void on_closed();
+
+  private:
+    using aim = proto::subscription::aim;
+    using state = proto::subscription::state;
+
+    proto::subscription_rules rules() const;
+    void consume(operation_id operation, close_callback done);
+    void follow_aim();
+    void replace();
+    void resume();
+    void pause_when_full();
+    void end_on_open_channel(errc why);
+    void notify_pool() const;
+    bool outlives(proto::interruption why);
+    void go_on_after(std::chrono::milliseconds pause, bool needs_channel);
+    std::string fresh_tag();
+    void drop_stale_deliveries();
+    void leave_keeper();
+    void overflow(std::string_view limit);
+    void pace();
+    void let_input_go();
+
+    std::shared_ptr<completion_queue> queue_;
+    consumer_request what_;
+    keeper keeper_; ///< set: a client keeps it
+    asio::steady_timer again_;
+    proto::subscription life_;
+    std::shared_ptr<channel_core> channel_; ///< nullptr before the first one
+    unsigned tags_asked_for_ = 0;           ///< on this channel
+    std::string consumer_tag_;
+    std::string replaced_tag_;        ///< with the last prefetch, until it is cancelled
+    std::uint16_t prefetch_sent_ = 0; ///< on this channel
+    std::uint16_t demand_ = 0;        ///< deliveries until it pauses; see `on_demand`
+    bool has_begun_ = false;
+    bool shares_channel_ = false;
+    bool belongs_to_client_ = false;
+    bool is_renewal_due_ = false;
+    bool was_paused_ = false; ///< by our own basic.cancel, since the last basic.consume
+    proto::stream_position position_;
+    proto::ring<delivery> ready_;
+    std::size_t ready_bytes_ = 0;
+    bool holds_input_up_ = false; ///< of its connection, until enough was taken
+    waiters<delivery> waiters_;
+    waiters<> aim_waiters_; ///< of pause, resume and set_prefetch
+    waiters<> stop_waiters_;
+    failure ended_; ///< what `next` reports when nothing is left
+    final_reason why_ended_;
+    std::shared_ptr<rpc_core> calls_;
+    std::weak_ptr<handler_pool> pool_;
+};
+
+template <class Token>
+inline constexpr bool is_future = false;
+template <class Allocator>
+inline constexpr bool is_future<asio::use_future_t<Allocator>> = true;
+template <class Token>
+inline constexpr bool is_future<with_reason_t<Token>> = is_future<Token>;
+
+/// Starts `consumer::drain`, and identifies who waits for it: a handler must not wait for itself.
+struct drain_request {
+    template <class Token>
+    static drain_request with() {
+        return {.thread = is_future<Token> ? std::this_thread::get_id() : std::thread::id{}};
+    }
+    drain_request for_slot(asio::cancellation_slot slot) const { return {slot, thread}; }
+    void operator()(consumer_core& self, operation_id operation, close_callback done) const {
+        self.drain(*this, operation, std::move(done));
+    }
+
+    bool is_awaited_by(asio::cancellation_slot slot) const {
+        return coroutine.is_connected() && coroutine == slot;
+    }
+
+    asio::cancellation_slot coroutine{}; ///< of the coroutine that awaits it; only compared
+    std::thread::id thread{};            ///< that has got its future
+};
+
+/// The next delivery; does not suspend when it has come already.
+asio::awaitable<delivery> wait_next(std::shared_ptr<consumer_core> core);
+
+/// Settles a delivery; does not suspend on the strand. Method: ack, nack or reject.
+template <class Method>
+asio::awaitable<settle_result> settle(std::shared_ptr<consumer_core> core, proto::channel_id where,
+                                      Method method);
+
+/// Starts a `handler_pool`.
+void run_handler(handle<consumer_core> from, any_handler handler, const run_options& options,
+                 operation_id operation, close_callback done);
+
+/// Opens a channel and consumes on it.
+void open_consumer(connection_core& on, consumer_request wanted, operation_id operation,
+                   consumer_callback done);
+
+} // namespace taskwire::detail

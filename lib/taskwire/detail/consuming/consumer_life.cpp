@@ -1,0 +1,347 @@
+// The part of consumer_core that carries out the steps of its proto::subscription.
+#include <taskwire/detail/consuming/consumer_core.hpp>
+
+#include <taskwire/detail/calls/rpc_core.hpp>
+#include <taskwire/detail/session/channel_core.hpp>
+#include <taskwire/detail/session/session.hpp>
+
+namespace taskwire::detail {
+namespace {
+
+timestamp present_time() {
+    const auto now = std::chrono::floor<std::chrono::seconds>(std::chrono::system_clock::now());
+    return {static_cast<std::uint64_t>(now.time_since_epoch().count())};
+}
+
+} // namespace
+
+proto::subscription_rules consumer_core::rules() const {
+    const consumer_options& how = what_.options;
+    const bool goes_on = how.on_cancel == on_cancel::consume_again;
+    return {.outlives_cancel = goes_on,
+            .outlives_late = goes_on && how.outlives_channel,
+            .away_time_max = goes_on ? keeper_.retry_refused_for : std::chrono::milliseconds{0},
+            .pause_first = how.consume_again_pause,
+            .pause_max = how.consume_again_pause_max};
+}
+
+void consumer_core::start(std::shared_ptr<channel_core> channel, operation_id operation,
+                          close_callback done) {
+    channel_ = std::move(channel);
+    tags_asked_for_ = 0;
+    if (what_.options.on_demand) {
+        prefetch_sent_ = 0;
+        position_.assume_no_stream();
+        life_.want(aim::rest);
+        return consume(operation, std::move(done));
+    }
+    life_.become(state::starting);
+    prefetch_sent_ = what_.options.prefetch_count;
+    const spec::basic::qos qos{.prefetch_count = what_.options.prefetch_count};
+    channel_->request(proto::encode_method(qos), operation,
+                      [self = shared_from_this(), operation, done = std::move(done)](
+                          const failure& what, const proto::event::reply*) mutable {
+                          if (what)
+                              return done(what);
+                          self->consume(operation, std::move(done));
+                      });
+}
+
+/// After a cancelled wait the broker has a consumer whose tag nobody knows, and which would swallow
+/// messages. Only closing the channel ends it.
+void consumer_core::join(std::shared_ptr<channel_core> channel, operation_id operation,
+                         close_callback done) {
+    channel_ = std::move(channel);
+    shares_channel_ = true;
+    consume(operation, [on = channel_, done = std::move(done)](const failure& what) mutable {
+        if (what)
+            on->release();
+        done(what);
+    });
+}
+
+/// The consumer is registered while the reply is handled, before any delivery can follow it.
+void consumer_core::consume(operation_id operation, close_callback done) {
+    if (life_.wants(aim::rest) && !ended_) { // it only needs the channel
+        channel_->attach(consumer_tag_, shared_from_this());
+        life_.become(state::idle);
+        follow_aim();
+        return done({});
+    }
+    life_.become(state::starting);
+    if (!std::exchange(has_begun_, true) && keeper_.on_begun)
+        keeper_.on_begun(what_.queue);
+    if (prefetch_sent_ != what_.options.prefetch_count) { // a refusal also fails what follows
+        prefetch_sent_ = what_.options.prefetch_count;
+        channel_->request(proto::encode_method(spec::basic::qos{.prefetch_count = prefetch_sent_}),
+                          0, [](const failure&, const proto::event::reply*) {});
+    }
+    const auto tag = fresh_tag();
+    is_renewal_due_ = was_paused_ = false;
+    demand_ = what_.options.on_demand && !what_.options.no_ack ? prefetch_sent_ : 0;
+    // A stream needs acknowledgements and a prefetch.
+    if (what_.options.no_ack || prefetch_sent_ == 0 ||
+        (keeper_.is_declared_as_non_stream && keeper_.is_declared_as_non_stream(what_.queue)))
+        position_.assume_no_stream();
+    // A consumer that overlaps with the last one leaves no gap, and needs no offset.
+    const bool may_guess = keeper_.on_unbound && replaced_tag_.empty();
+    const auto arguments = position_.begin(what_.arguments, present_time(), may_guess);
+    const spec::basic::consume consume{.queue = what_.queue,
+                                       .consumer_tag = tag,
+                                       .no_local = what_.options.no_local,
+                                       .no_ack = what_.options.no_ack,
+                                       .exclusive = what_.options.exclusive,
+                                       .arguments = arguments};
+    channel_->request(proto::encode_method(consume), operation,
+                      [self = shared_from_this(), on = channel_, done = std::move(done)](
+                          const failure& what, const proto::event::reply* reply) mutable {
+                          if (what)
+                              return done(what);
+                          spec::basic::consume_ok method;
+                          wire::reader in{reply->arguments};
+                          wire::decode(in, method);
+                          if (self->ended_) { // stopped meanwhile
+                              const spec::basic::cancel cancel{.consumer_tag = method.consumer_tag};
+                              on->request(proto::encode_method(cancel), 0,
+                                          [](const failure&, const proto::event::reply*) {});
+                              return done(self->ended_);
+                          }
+                          on->detach(self->consumer_tag_);
+                          self->consumer_tag_ = method.consumer_tag;
+                          self->life_.become(state::consuming);
+                          on->attach(self->consumer_tag_, self);
+                          if (self->calls_)
+                              self->calls_->bind(on);
+                          self->follow_aim();
+                          done({});
+                      });
+}
+
+/// Deliveries in flight for the last consumer must not be taken for the next one's.
+std::string consumer_core::fresh_tag() {
+    if (++tags_asked_for_ == 1 || what_.consumer_tag.empty())
+        return what_.consumer_tag;
+    return what_.consumer_tag + "-" + std::to_string(tags_asked_for_);
+}
+
+void consumer_core::stop(operation_id operation, close_callback done) {
+    if (ended_)
+        return done({});
+    life_.want(aim::end);
+    if (life_.is_at_rest() || life_.is(state::starting)) {
+        end_on_open_channel(errc::cancelled);
+        return done({});
+    }
+    life_.become(state::cancelling);
+    stop_waiters_.add(operation, std::move(done)); // the request goes on without its waiters
+    const spec::basic::cancel cancel{.consumer_tag = consumer_tag_};
+    channel_->request(proto::encode_method(cancel), 0,
+                      [self = shared_from_this()](const failure& what, const proto::event::reply*) {
+                          if (!what)
+                              self->end_on_open_channel(errc::cancelled);
+                          self->stop_waiters_.complete_all(what);
+                      });
+}
+
+/// The consumer stays attached without a tag: it gets no more deliveries, but those that it has
+/// become stale when the channel closes.
+void consumer_core::end_on_open_channel(errc why) {
+    if (channel_ && !channel_->reason()) {
+        channel_->detach(consumer_tag_);
+        channel_->detach(replaced_tag_);
+        channel_->attach(std::string{}, shared_from_this());
+    }
+    end({why});
+}
+
+void consumer_core::aim_for(aim next, operation_id operation, close_callback done) {
+    if (ended_)
+        return done(ended_);
+    life_.want(next);
+    aim_waiters_.add(operation, std::move(done));
+    follow_aim();
+}
+
+void consumer_core::set_prefetch(std::uint16_t count, operation_id operation, close_callback done) {
+    if (!what_.options.no_ack) // else the broker ignores it
+        what_.options.prefetch_count = count;
+    aim_for(life_.wants(aim::rest) ? aim::rest : aim::consume, operation, std::move(done));
+}
+
+void consumer_core::renew_prefetch() {
+    is_renewal_due_ = true;
+    follow_aim();
+}
+
+bool consumer_core::prefetches(std::uint16_t count) const {
+    const consumer_options& how = what_.options;
+    return how.no_ack || how.prefetch_count == 0 || how.prefetch_count >= count;
+}
+
+/// Two consumers of a stream would both get every message.
+bool consumer_core::may_overlap() const {
+    return !what_.options.exclusive && !what_.options.on_demand &&
+           !position_.is_likely(what_.arguments);
+}
+
+/// basic.qos holds only for consumers that begin after it. The new one begins first: an auto-delete
+/// queue would end with the old one.
+/// *Source*: RabbitMQ, rabbit_channel.erl, consumer_prefetch.
+void consumer_core::replace() {
+    replaced_tag_ = std::exchange(consumer_tag_, {});
+    channel_->attach(consumer_tag_, shared_from_this()); // in case the broker cancels the old one
+    consume(0, [](const failure&) {});
+    channel_->request(proto::encode_method(spec::basic::cancel{.consumer_tag = replaced_tag_}), 0,
+                      [self = shared_from_this()](const failure& what, const proto::event::reply*) {
+                          self->channel_->detach(std::exchange(self->replaced_tag_, {}));
+                          if (!what)
+                              self->follow_aim();
+                      });
+}
+
+/// A consumer of a stream has to name its position after a pause; any other must not.
+void consumer_core::resume() {
+    if (!std::exchange(was_paused_, false) || !position_.is_in_doubt(what_.arguments))
+        return consume(0, [](const failure&) {});
+    life_.become(state::starting);
+    probe_queue_type(0, [self = shared_from_this(), on = channel_](const failure&) {
+        if (on->reason())
+            return;
+        self->life_.become(state::idle);
+        self->follow_aim();
+    });
+}
+
+/// The prefetch is used up, so there is no delivery to wait for. Without a reply to the cancel, the
+/// next basic.consume goes out a round trip sooner.
+void consumer_core::pause_when_full() {
+    if (!life_.is(state::consuming))
+        return;
+    channel_->owner().cancel_no_wait(channel_->id(), consumer_tag_);
+    life_.want(aim::rest);
+    life_.become(state::idle);
+}
+
+void consumer_core::probe_queue_type(operation_id operation, close_callback done) {
+    const auto set_prefetch = [](channel_core& side) {
+        side.request(proto::encode_method(spec::basic::qos{.prefetch_count = 1}), 0,
+                     [](const failure&, const proto::event::reply*) {});
+    };
+    const auto arguments = proto::stream_position::probe();
+    const spec::basic::consume probe{.queue = what_.queue, .arguments = arguments};
+    try_on_side_channel(
+        channel_->owner(), set_prefetch, proto::encode_method(probe), operation,
+        [self = shared_from_this(), done = std::move(done)](const failure& outcome) mutable {
+            self->position_.probed(outcome ? reason_of(outcome) : close_reason{});
+            done({});
+        });
+}
+
+/// A refusal closes the channel. At rest the consumer stays attached to that, to end with it.
+void consumer_core::follow_aim() {
+    using step = proto::subscription::step;
+    if (ended_ || life_.wants(aim::end))
+        return;
+    if (!replaced_tag_.empty())
+        return;
+    const bool is_outdated = life_.is(state::consuming) && life_.wants(aim::consume) &&
+                             (is_renewal_due_ || prefetch_sent_ != what_.options.prefetch_count);
+    if (is_outdated && may_overlap())
+        return replace();
+    if (life_.is_as_wanted() && !is_outdated)
+        return aim_waiters_.complete_all({});
+    if (life_.next() == step::consume && !channel_->reason())
+        return resume();
+    if (life_.next() != step::cancel && !is_outdated)
+        return;
+    life_.become(state::cancelling);
+    const spec::basic::cancel cancel{.consumer_tag = consumer_tag_};
+    channel_->request(proto::encode_method(cancel), 0,
+                      [self = shared_from_this()](const failure& what, const proto::event::reply*) {
+                          if (what || !self->life_.is(state::cancelling))
+                              return;
+                          self->life_.become(state::idle);
+                          self->was_paused_ = true;
+                          self->follow_aim();
+                      });
+}
+
+void consumer_core::on_cancelled_by_broker(std::string_view tag) {
+    drop_stale_deliveries();
+    if (tag != consumer_tag_) // it is being replaced
+        return;
+    log(*queue_, log_level::warning, describe(failure{errc::consumer_cancelled}),
+        "queue " + what_.queue);
+    if (!outlives(proto::interruption::cancelled)) // ours and the broker's may have crossed
+        return end_on_open_channel(life_.wants(aim::end) ? errc::cancelled
+                                                         : errc::consumer_cancelled);
+    channel_->attach(consumer_tag_, shared_from_this()); // it still ends with its channel
+}
+
+/// If so, it goes on after a pause.
+bool consumer_core::outlives(proto::interruption why) {
+    const auto pause = life_.interrupted(why, now());
+    if (!pause)
+        return false;
+    go_on_after(*pause, why != proto::interruption::cancelled);
+    return true;
+}
+
+/// If the connection is lost meanwhile, the consumer gets a channel when all are restored.
+void consumer_core::go_on_after(std::chrono::milliseconds pause, bool needs_channel) {
+    again_.expires_after(pause);
+    again_.async_wait(
+        [self = shared_from_this(), on = channel_, needs_channel](std::error_code stopped) {
+            if (stopped || self->ended_ || self->channel_ != on)
+                return;
+            if (!needs_channel) {
+                self->life_.become(state::idle);
+                self->follow_aim();
+            } else if (!on->owner().has_ended()) {
+                self->keeper_.on_unbound();
+            }
+        });
+    follow_aim();
+}
+
+/// When a node goes down, RabbitMQ cancels the consumers of its queues, and knows no such queue
+/// until the node is back.
+bool consumer_core::outlasts(const close_reason& refusal) {
+    return keeper_.on_unbound && refusal.method == spec::basic::consume::id &&
+           proto::may_pass_when_restoring(refusal) && outlives(proto::interruption::away);
+}
+
+void consumer_core::on_closed() {
+    life_.become(state::idle);
+    again_.cancel();
+    let_input_go();
+    drop_stale_deliveries();
+    const close_reason& why = *channel_->reason();
+    if (ended_ && why.code) // it keeps its own reason
+        return;
+    const bool is_restored =
+        keeper_.on_ended && channel_->owner().has_ended() && !what_.options.on_demand;
+    const bool is_late = keeper_.on_ended && rules().outlives_late &&
+                         proto::interruption_of(why) == proto::interruption::late;
+    // After a wrong call, reply or offset the consumer needs only another channel. Without the
+    // permission to publish, every reply would be refused.
+    const bool is_reply_refused = is_run() && why.method == spec::basic::publish::id &&
+                                  why.code != reply_code::access_refused;
+    const bool was_wrong =
+        keeper_.on_ended && !is_late && (calls_ || is_reply_refused || was_no_stream(why));
+    if (!is_restored && !is_late && !was_wrong) {
+        if (!outlasts(why))
+            end(channel_->closed_failure());
+    } else if (life_.wants(aim::end)) {
+        end({errc::cancelled});
+    } else if (is_restored) {
+        life_.shorten_pause();
+        follow_aim();
+    } else if (is_late) {
+        outlives(proto::interruption::late);
+    } else {
+        go_on_after(what_.options.consume_again_pause, true);
+    }
+}
+
+} // namespace taskwire::detail

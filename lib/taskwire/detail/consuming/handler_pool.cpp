@@ -1,0 +1,231 @@
+#include <taskwire/detail/consuming/handler_pool.hpp>
+
+#include <algorithm>
+
+#include <asio/bind_cancellation_slot.hpp>
+#include <asio/co_spawn.hpp>
+
+#include <taskwire/detail/consuming/commit_wait.hpp>
+#include <taskwire/detail/session/channel_core.hpp>
+#include <taskwire/detail/session/session.hpp>
+
+namespace taskwire::detail {
+namespace {
+
+/// Was the consumer cancelled or closed on this side, or its connection?
+bool is_orderly(const failure& end, const channel_core& on) {
+    if (!end.reason)
+        return end.code == errc::cancelled || end.code == errc::channel_closed;
+    return !end.reason->code || (end.reason == on.reason() && end.code == errc::connection_closed);
+}
+
+} // namespace
+
+handler_pool::handler_pool(handle<consumer_core> from, any_handler handler,
+                           const run_options& options)
+    : from_(std::move(from)),
+      handler_(std::move(handler)),
+      options_(options),
+      drain_timer_(consumer().get_strand()),
+      deferred_timer_(consumer().get_strand()) {}
+
+/// Why it cannot start; nullptr if it can.
+const char* handler_pool::refusal() const {
+    if (options_.concurrency == 0)
+        return "run_options::concurrency is 0: give 1 or more";
+    if (consumer().is_run())
+        return "the consumer has a handler already: open another consumer";
+    if (!consumer().prefetches(options_.concurrency) && !consumer().may_overlap())
+        return "run_options::concurrency is above the consumer's prefetch_count: raise that";
+    return nullptr;
+}
+
+void handler_pool::start(operation_id operation, close_callback done) {
+    if (const char* why = refusal())
+        return done(failure_with(make_error_code(asio::error::invalid_argument), why));
+    operation_ = operation;
+    done_ = std::move(done);
+    consumer().run_by(weak_from_this());
+    if (!consumer().prefetches(options_.concurrency)) // a refusal ends the consumer
+        consumer().set_prefetch(options_.concurrency, 0, [](const failure&) {});
+    loops_left_ = options_.concurrency;
+    consumer().queue().push([self = shared_from_this()] { // no handler runs inside `run`
+        const strand& home = self->consumer().get_strand();
+        const auto on_end = [self](const std::exception_ptr&) { self->on_loop_ended(); };
+        while (self->places_.size() < self->options_.concurrency) {
+            auto& added = self->places_.emplace_back(self->handler_, home);
+            asio::co_spawn(asio::any_io_executor{home}, self->loop(added),
+                           asio::bind_cancellation_slot(added.give_up.slot(), on_end));
+        }
+    });
+}
+
+/// Ends with the exception of `wait_next`.
+asio::awaitable<void> handler_pool::loop(place& mine) {
+    const auto cancellation = co_await asio::this_coro::cancellation_state;
+    mine.coroutine = cancellation.slot();
+    while (!result_) {
+        delivery task = co_await wait_next(from_.core());
+        mine.task = task.id();
+        bool has_started = may_start(task);
+        response answer;
+        std::exception_ptr thrown;
+        try {
+            mine.is_cancellable = !handler_.executor();
+            if (has_started && handler_.executor())
+                has_started = co_await mine.remote(task, answer);
+            else if (has_started)
+                co_await handler_(task, answer);
+        } catch (...) {
+            thrown = std::current_exception();
+        }
+        mine.is_cancellable = false;
+        if (thrown) {
+            if (!result_)
+                co_await on_thrown(mine, task, what_of(thrown));
+            continue;
+        }
+        mine.has_failed = false;
+        if (has_started)
+            on_success(task);
+        if (!has_started)
+            give_back(task);
+        else if (!handler_.replies())
+            acknowledge(task);
+        else if (answer.body.size() <= accepted_reply_size_)
+            reply(task, std::move(answer));
+        else
+            co_await reply_on_side_channel(mine, task, answer);
+    }
+}
+
+bool handler_pool::may_start(delivery_id task) const {
+    return !result_ && !returns_unstarted() && !consumer().is_stale(task);
+}
+
+bool handler_pool::returns_unstarted() const {
+    return is_draining_ && options_.on_drain == on_drain::finish_started &&
+           !consumer().options().no_ack;
+}
+
+/// After basic.cancel, so that they go to other consumers.
+void handler_pool::return_unstarted() {
+    while (returns_unstarted() && consumer().has_ready())
+        give_back(consumer().take());
+}
+
+/// Ends the waits that have become pointless.
+void handler_pool::wake_places() {
+    for (auto& each : places_) {
+        each.pause.cancel();
+        if (!may_start(each.task))
+            each.remote.withdraw();
+    }
+}
+
+void handler_pool::on_consumer_interrupted() {
+    if (const auto& why = consumer().channel()->reason())
+        note_closed(*why);
+    wake_places();
+    requeue_deferred(consumer().has_ended() ? never : now());
+}
+
+void handler_pool::on_closing() {
+    if (loops_left_ != 0 && !result_) // else the pool itself closes it
+        is_closed_by_user_ = true;
+}
+
+void handler_pool::warn(std::string_view what) const {
+    log(consumer().queue(), log_level::warning, what, "queue " + consumer().queue_name());
+}
+
+void handler_pool::drain(const drain_request& request, operation_id operation,
+                         close_callback done) {
+    if (result_)
+        return done(result_);
+    const bool is_from_handler = std::ranges::any_of(places_, [&](const place& each) {
+        return request.is_awaited_by(each.coroutine) || each.remote.is_source_of(request);
+    });
+    if (is_from_handler)
+        done({});
+    else
+        drain_waiters_.add(operation, std::move(done));
+    begin_drain();
+}
+
+/// A cancelled `run` still waits for its handlers: they may refer to the caller's variables.
+bool handler_pool::cancel(operation_id operation) {
+    if (operation != operation_)
+        return drain_waiters_.cancel(operation);
+    begin_drain();
+    return true;
+}
+
+void handler_pool::begin_drain() {
+    if (std::exchange(is_draining_, true) || loops_left_ == 0)
+        return;
+    consumer().stop(0, [weak = weak_from_this()](const failure&) {
+        if (const auto self = weak.lock())
+            self->return_unstarted(); // those that were on their way
+    });
+    wake_places();
+    return_unstarted();
+    drain_timer_.expires_at(deadline_after(options_.drain_timeout));
+    drain_timer_.async_wait([self = shared_from_this()](std::error_code stopped) {
+        if (!stopped && self->loops_left_ != 0)
+            self->give_up({errc::drain_timed_out});
+    });
+}
+
+void handler_pool::give_up(failure why) {
+    result_ = std::move(why);
+    consumer().close(0, [](const failure&) {});
+    consumer().end(result_);
+    drain_waiters_.complete_all(result_);
+    for (auto& each : places_)
+        if (each.is_cancellable)
+            each.give_up.emit(asio::cancellation_type::terminal);
+}
+
+void handler_pool::on_loop_ended() {
+    if (!consumer().has_ended()) // nothing else throws outside of a handler
+        give_up({std::make_error_code(std::errc::not_enough_memory)});
+    if (--loops_left_ != 0)
+        return;
+    note_end(consumer().ended());
+    if (!needs_commit_wait(consumer()))
+        return close_channel(false);
+    wait_for_commit(from_.core(), [self = shared_from_this()](const failure& fault) {
+        // An auto-delete queue is gone by now.
+        self->close_channel(fault.reason && fault.reason->method == spec::queue::declare::id);
+    });
+}
+
+/// The broker's close-ok shows that it has read all acknowledgements. For a client's consumer a
+/// lost channel is no error, here as at any other time.
+void handler_pool::close_channel(bool is_check_refused) {
+    drain_timer_.cancel();
+    consumer().close(0, [self = shared_from_this(), is_check_refused](const failure&) {
+        if (!self->consumer().belongs_to_client() && !is_check_refused)
+            self->note_end(self->consumer().channel()->closed_failure());
+        self->consumer().run_by({});
+        self->done_(self->result_);
+        self->drain_waiters_.complete_all(self->result_);
+    });
+}
+
+void handler_pool::note_end(const failure& why) {
+    const auto& on = *consumer().channel();
+    const bool is_lost_while_closing =
+        is_closed_by_user_ && why.reason && why.reason == on.reason() && on.owner().has_ended();
+    if (!result_ && !is_orderly(why, on) && !is_lost_while_closing)
+        result_ = why;
+}
+
+void run_handler(handle<consumer_core> from, any_handler handler, const run_options& options,
+                 operation_id operation, close_callback done) {
+    std::make_shared<handler_pool>(std::move(from), std::move(handler), options)
+        ->start(operation, std::move(done));
+}
+
+} // namespace taskwire::detail

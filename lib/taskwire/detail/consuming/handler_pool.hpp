@@ -1,0 +1,120 @@
+#pragma once
+
+#include <deque>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include <asio/cancellation_signal.hpp>
+#include <asio/steady_timer.hpp>
+
+#include <taskwire/detail/async/handle.hpp>
+#include <taskwire/detail/consuming/any_handler.hpp>
+#include <taskwire/detail/consuming/consumer_core.hpp>
+#include <taskwire/detail/consuming/remote_call.hpp>
+
+namespace taskwire::detail {
+
+/// One `consumer::run`: loops that each take a delivery, call the handler and settle.
+///
+/// They end when the consumer has ended and nothing is left to take; then the channel is closed.
+/// *Lifetimes*: kept alive by its loops; it keeps the consumer open.
+/// *Thread safety*: only on the strand.
+class handler_pool : public std::enable_shared_from_this<handler_pool> {
+  public:
+    handler_pool(handle<consumer_core> from, any_handler handler, const run_options& options);
+
+    /// Calls back when no handler runs any more, and the channel is closed.
+    void start(operation_id operation, close_callback done);
+    /// Calls back at the same time, or at `drain_timeout`; at once if a handler waits for it.
+    void drain(const drain_request& request, operation_id operation, close_callback done);
+    /// False if the operation is none of these two.
+    bool cancel(operation_id operation);
+    /// The consumer has ended, or the broker has taken deliveries back.
+    void on_consumer_interrupted();
+    /// The consumer's channel is about to be closed on this side.
+    void on_closing();
+
+  private:
+    struct place {
+        place(const any_handler& handler, const strand& home)
+            : pause(home), remote(handler, home) {}
+        asio::steady_timer pause;
+        remote_call remote;
+        asio::cancellation_signal give_up;
+        asio::cancellation_slot coroutine; ///< of the loop, and so of a handler on the strand
+        delivery_id task;                  ///< the last one that it took
+        bool is_cancellable = false;       ///< it waits for a handler on the strand, or the broker
+        bool has_failed = false;           ///< for its last delivery
+    };
+    /// A delivery that has failed repeatedly. It waits for its requeue without a place.
+    struct deferred {
+        delivery_id id;
+        time_point due;
+        time_point earliest; ///< a success can bring `due` forward to this
+        bool uses_prefetch = false;
+        bool failed_early_retry = false; ///< so an outage is an unlikely cause
+        bool is_brought_forward = false;
+    };
+
+    /// No broker is expected to refuse a reply of this size. Units: bytes.
+    static constexpr std::size_t safe_reply_size = std::size_t{64} * 1024;
+
+    // handler_pool.cpp: the loops and their end
+    consumer_core& consumer() const { return *from_.core(); }
+    const char* refusal() const;
+    asio::awaitable<void> loop(place& mine);
+    bool may_start(delivery_id task) const;
+    bool returns_unstarted() const;
+    void return_unstarted();
+    void wake_places();
+    void warn(std::string_view what) const;
+    void begin_drain();
+    void give_up(failure why);
+    void on_loop_ended();
+    void close_channel(bool is_check_refused);
+    void note_end(const failure& why);
+
+    // handler_pool_settling.cpp: what becomes of a delivery
+    template <class Method>
+    bool settle(delivery_id task, const Method& method);
+    void acknowledge(const delivery& task);
+    void give_back(const delivery& task);
+    asio::awaitable<void> on_thrown(place& mine, const delivery& task, std::string why);
+    asio::awaitable<bool> is_from_stream(place& mine, const delivery& task);
+    asio::awaitable<void> pause(place& mine, const delivery& task);
+    void defer(const delivery& task, bool was_early_retry);
+    bool count_early_retry(const delivery& task);
+    void on_success(const delivery& task);
+    void requeue_deferred(time_point due_by);
+    void arm_deferred_timer();
+    bool settles_before_reply(const delivery& task) const;
+    template <class Method>
+    void reply_and_settle(const delivery& task, response answer, const Method& settlement);
+    void reply(const delivery& task, response answer);
+    asio::awaitable<void> reply_on_side_channel(place& mine, const delivery& task,
+                                                response& answer);
+    void fail_call(const delivery& task, const failure& refusal);
+    void note_closed(const close_reason& why);
+
+    handle<consumer_core> from_;
+    close_callback done_; ///< may own the handler's executor, so it is destroyed after that
+    any_handler handler_;
+    run_options options_;
+    std::deque<place> places_;
+    std::size_t loops_left_ = 0;
+    asio::steady_timer drain_timer_;
+    bool is_draining_ = false;
+    bool is_closed_by_user_ = false;
+    failure result_; ///< once set, no handler begins
+    operation_id operation_ = 0;
+    waiters<> drain_waiters_;
+
+    std::vector<deferred> deferred_;
+    asio::steady_timer deferred_timer_;
+    std::size_t early_retries_ = 0; ///< requeued before their time, and not handled again yet
+    std::size_t accepted_reply_size_ = safe_reply_size; ///< a larger reply takes a side channel
+    bool suspects_replies_ = false;                     ///< one may have closed the last channel
+};
+
+} // namespace taskwire::detail

@@ -1,0 +1,278 @@
+// The part of handler_pool that replies to deliveries and settles them. A bad message must not
+// affect others: it neither blocks the messages behind it nor closes the channel over and over.
+#include <taskwire/detail/calls/rpc_reply.hpp>
+#include <taskwire/detail/consuming/handler_pool.hpp>
+
+#include <algorithm>
+
+#include <asio/redirect_error.hpp>
+
+#include <taskwire/detail/session/channel_core.hpp>
+#include <taskwire/detail/session/session.hpp>
+
+namespace taskwire::detail {
+namespace {
+
+/// Well below the 30 minutes within which RabbitMQ expects an acknowledgement.
+constexpr std::chrono::milliseconds deferral_max = std::chrono::minutes{5};
+/// A shorter deferral would be over before the broker has sent the next message.
+constexpr std::chrono::milliseconds deferral_min{10};
+
+/// A reply is never mandatory, because RabbitMQ 4.2 changed what that flag means for direct
+/// reply-to. A closed channel is not reported as a failure, because the broker redelivers the
+/// request.
+/// *Source*: RabbitMQ, release-notes/4.2.0.md.
+failure publish_reply(channel_core& channel, const delivery& task, response answer) {
+    const auto request_properties = task.properties();
+    if (!request_properties.reply_to)
+        return {};
+    const spec::basic::publish method{.routing_key = *request_properties.reply_to};
+    spec::basic::properties properties{.correlation_id = request_properties.correlation_id};
+    if (!answer.content_type.empty())
+        properties.content_type = answer.content_type;
+    if (!answer.headers.empty())
+        properties.headers = answer.headers;
+    const auto fault = channel.publish({method, properties}, offered_body{std::move(answer.body)});
+    const bool comes_again = channel.reason() || fault.code == errc::channel_closed;
+    return comes_again ? failure{} : fault;
+}
+
+} // namespace
+
+/// False if the delivery is stale.
+template <class Method>
+bool handler_pool::settle(delivery_id task, const Method& method) {
+    if (consumer().options().no_ack ||
+        consumer().settle(task.channel, method) != settle_result::stale)
+        return true;
+    warn("a handler finished too late, so its message will be redelivered");
+    return false;
+}
+
+void handler_pool::acknowledge(const delivery& task) {
+    settle(task, spec::basic::ack{task.delivery_tag()});
+}
+
+/// Requeues a delivery that no handler has seen. A delivery that may be from a stream is left
+/// unsettled until the channel closes.
+void handler_pool::give_back(const delivery& task) {
+    if (!consumer().options().no_ack && !consumer().may_be_from_stream(task))
+        consumer().settle(task.channel(), spec::basic::nack{task.delivery_tag(), false, true});
+}
+
+// --- handlers that throw
+
+/// A stream keeps its messages, and RabbitMQ 3.10 closes the connection if one is rejected.
+/// *Source*: RabbitMQ, rabbit_stream_queue.erl, settle.
+asio::awaitable<void> handler_pool::on_thrown(place& mine, const delivery& task, std::string why) {
+    warn("a handler has failed: " + why);
+    const bool failed_before = std::exchange(mine.has_failed, true);
+    const bool was_early_retry = count_early_retry(task);
+    const bool requeue = options_.on_throw == on_throw::requeue && !consumer().options().no_ack;
+    if (requeue && task.redelivered() && deferred_.size() < options_.deferred_count_max &&
+        !consumer().has_ended() && !is_draining_ && !consumer().is_stale(task)) {
+        defer(task, was_early_retry);
+        // If every message fails, the pause keeps us from deferring the queue at full speed.
+        if (failed_before && !was_early_retry && deferred_.size() > 1)
+            co_await pause(mine, task);
+        co_return;
+    }
+    const bool is_stream = co_await is_from_stream(mine, task);
+    if (requeue)
+        co_await pause(mine, task);
+    const auto finish = [&](const auto& settlement) {
+        if (!requeue && handler_.replies())
+            reply_and_settle(task, error_response(why), settlement);
+        else
+            settle(task, settlement);
+    };
+    if (is_stream)
+        finish(spec::basic::ack{task.delivery_tag()});
+    else
+        finish(spec::basic::reject{task.delivery_tag(), requeue});
+}
+
+/// The header x-stream-offset does not prove that the queue is a stream: a message that was copied
+/// from a stream keeps it.
+asio::awaitable<bool> handler_pool::is_from_stream(place& mine, const delivery& task) {
+    if (!consumer().may_be_from_stream(task))
+        co_return false;
+    if (!consumer().is_certainly_stream() && !consumer().is_stale(task)) {
+        mine.is_cancellable = true;
+        co_await initiate<>(from_.core(), asio::use_awaitable,
+                            [](consumer_core& self, operation_id operation, auto done) {
+                                self.probe_queue_type(operation, std::move(done));
+                            });
+        mine.is_cancellable = false;
+    }
+    co_return consumer().is_certainly_stream();
+}
+
+asio::awaitable<void> handler_pool::pause(place& mine, const delivery& task) {
+    if (is_draining_ || consumer().has_ended() || consumer().is_stale(task))
+        co_return;
+    asio_error cut_short;
+    mine.pause.expires_at(deadline_after(options_.requeue_pause));
+    co_await mine.pause.async_wait(asio::redirect_error(asio::use_awaitable, cut_short));
+}
+
+/// Holds a failed delivery before requeueing it. The broker requeues a message at the head of its
+/// queue, so other messages get through only while we hold it. Each of the other deferred
+/// deliveries can take up one `requeue_pause`. Holding this one for twice their sum leaves half of
+/// the time to healthy messages.
+void handler_pool::defer(const delivery& task, bool was_early_retry) {
+    const auto pauses = static_cast<std::chrono::milliseconds::rep>(2 * deferred_.size() + 1);
+    const auto unit = std::clamp(options_.requeue_pause, deferral_min, deferral_max);
+    const auto shortest = std::max(options_.requeue_pause, deferral_min);
+    const auto time = std::min(unit * pauses, deferral_max);
+    const auto earliest = deadline_after(shortest);
+    const bool uses_prefetch = task.consumer_tag() == consumer().consumer_tag();
+    deferred_.push_back({.id = task.id(),
+                         .due = time > shortest ? deadline_after(time) : earliest,
+                         .earliest = earliest,
+                         .uses_prefetch = uses_prefetch,
+                         .failed_early_retry = was_early_retry});
+    arm_deferred_timer();
+
+    const auto used = std::ranges::count(deferred_, true, &deferred::uses_prefetch);
+    const auto prefetch = consumer().options().prefetch_count;
+    const bool leaves_places_idle = prefetch != 0 && prefetch - used < options_.concurrency;
+    if (!uses_prefetch || !leaves_places_idle || consumer().has_ready() ||
+        !consumer().may_overlap())
+        return;
+    for (auto& each : deferred_)
+        each.uses_prefetch = false;
+    consumer().renew_prefetch();
+}
+
+/// A requeued message cannot be recognised, so the next redeliveries count as the early retries.
+bool handler_pool::count_early_retry(const delivery& task) {
+    if (early_retries_ == 0 || !task.redelivered())
+        return false;
+    --early_retries_;
+    return true;
+}
+
+/// A success suggests that an outage is over, so each deferred delivery gets one early retry.
+/// Deliveries that have failed their early retry get another only when a redelivery succeeds, two
+/// of them per success. The retries then multiply quickly if they succeed, and stop if they fail.
+void handler_pool::on_success(const delivery& task) {
+    count_early_retry(task);
+    int further_retries = task.redelivered() ? 2 : 0;
+    bool has_changed = false;
+    for (auto& each : deferred_) {
+        if (each.due <= each.earliest || (each.failed_early_retry && further_retries == 0))
+            continue;
+        further_retries -= each.failed_early_retry ? 1 : 0;
+        each.due = each.earliest;
+        each.is_brought_forward = has_changed = true;
+    }
+    if (has_changed)
+        arm_deferred_timer();
+}
+
+/// Requeues the deferred deliveries that are due, and forgets those whose channel has closed.
+void handler_pool::requeue_deferred(time_point due_by) {
+    for (const auto& each : deferred_) {
+        if (each.due > due_by)
+            continue;
+        consumer().settle(each.id.channel, spec::basic::reject{each.id.delivery_tag, true});
+        // The count is capped, because a retry that goes to another consumer never decrements it.
+        if (each.is_brought_forward && early_retries_ < options_.deferred_count_max)
+            ++early_retries_;
+    }
+    std::erase_if(deferred_, [this](const deferred& each) { return consumer().is_stale(each.id); });
+    arm_deferred_timer();
+}
+
+void handler_pool::arm_deferred_timer() {
+    deferred_timer_.cancel();
+    if (deferred_.empty())
+        return;
+    deferred_timer_.expires_at(std::ranges::min(deferred_, {}, &deferred::due).due);
+    deferred_timer_.async_wait([self = shared_from_this()](std::error_code stopped) {
+        if (!stopped)
+            self->requeue_deferred(now());
+    });
+}
+
+// --- replies
+
+void handler_pool::note_closed(const close_reason& why) {
+    const bool blames_reply = why.by_peer && why.method == spec::basic::publish::id;
+    suspects_replies_ = blames_reply || (why.by_peer && why.code == reply_code::internal_error);
+    if (blames_reply) // the broker's limit may be lower than we assumed
+        accepted_reply_size_ = 0;
+}
+
+/// If a reply makes the broker close the channel or the connection, its request is redelivered, and
+/// the same happens again. Settling the request first breaks that cycle, but a connection loss in
+/// between would lose the reply. So this is done only for a redelivered request, and only if a
+/// reply may have caused the last close or the request uses direct reply-to. The second condition
+/// also holds across restarts of the program.
+bool handler_pool::settles_before_reply(const delivery& task) const {
+    return is_repeated_direct_request(task) ||
+           (suspects_replies_ && task.redelivered() && task.properties().reply_to);
+}
+
+/// Both go on the consumer's channel, so that the broker handles the reply and settlement in order.
+template <class Method>
+void handler_pool::reply_and_settle(const delivery& task, response answer,
+                                    const Method& settlement) {
+    const bool settles_first = settles_before_reply(task);
+    if (settles_first && !settle(task, settlement))
+        return;
+    if (const auto fault = publish_reply(*consumer().channel(), task, std::move(answer)))
+        fail_call(task, fault);
+    if (!settles_first)
+        settle(task, settlement);
+}
+
+void handler_pool::reply(const delivery& task, response answer) {
+    reply_and_settle(task, std::move(answer), spec::basic::ack{task.delivery_tag()});
+}
+
+/// Sends a reply that is larger than any that the broker has accepted so far. If the broker refuses
+/// it, only the side channel closes. A basic.qos follows the reply, and its answer shows that the
+/// broker has accepted the reply.
+asio::awaitable<void> handler_pool::reply_on_side_channel(place& mine, const delivery& task,
+                                                          response& answer) {
+    if (!task.properties().reply_to || consumer().is_stale(task))
+        co_return acknowledge(task);
+    const auto size = answer.body.size();
+    const bool settles_first = settles_before_reply(task);
+    bool is_sent = false;
+    failure unsendable;
+    const auto send = [&](channel_core& side) {
+        is_sent = true;
+        if (!settles_first || settle(task, spec::basic::ack{task.delivery_tag()}))
+            unsendable = publish_reply(side, task, std::move(answer));
+    };
+    const auto start = [&send](consumer_core& self, operation_id operation, auto done) {
+        try_on_side_channel(self.channel()->owner(), send, proto::encode_method(spec::basic::qos{}),
+                            operation, std::move(done));
+    };
+    mine.is_cancellable = true;
+    auto attempt = initiate<>(from_.core(), with_reason(asio::use_awaitable), start);
+    const failure outcome = co_await std::move(attempt);
+    mine.is_cancellable = false;
+    if (!is_sent) // there was no channel for it
+        co_return reply(task, std::move(answer));
+    if (unsendable)
+        fail_call(task, unsendable);
+    else if (outcome.reason && outcome.reason->method == spec::basic::publish::id)
+        fail_call(task, outcome);
+    else if (!outcome)
+        accepted_reply_size_ = std::max(accepted_reply_size_, size);
+    if (!settles_first)
+        acknowledge(task);
+}
+
+void handler_pool::fail_call(const delivery& task, const failure& refusal) {
+    const auto text = "the reply cannot be sent: " + describe(refusal);
+    warn(text);
+    if (const auto fault = publish_reply(*consumer().channel(), task, error_response(text)))
+        warn("the error reply cannot be sent: " + describe(fault));
+}
+
+} // namespace taskwire::detail

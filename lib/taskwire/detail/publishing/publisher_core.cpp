@@ -1,0 +1,440 @@
+#include <taskwire/detail/publishing/publisher_core.hpp>
+
+#include <algorithm>
+#include <string>
+
+#include <taskwire/detail/session/channel_core.hpp>
+#include <taskwire/detail/session/session.hpp>
+
+namespace taskwire::detail {
+namespace {
+
+using kind = publish_outcome::kind;
+
+publish_outcome refused(std::error_code why) {
+    return publish_outcome{kind::refused, why, why.message()};
+}
+
+/// The broker's text names the size of the first oversized message, but refuses all of them.
+std::string with_own_size(std::string text, const outgoing* message) {
+    constexpr std::string_view label = "message size ";
+    if (auto at = text.find(label); at != std::string::npos && message != nullptr) {
+        at += label.size();
+        text.replace(at, text.find(' ', at) - at, std::to_string(message->body().size()));
+    }
+    return text;
+}
+
+std::uint64_t& counter_of(kind what, counters& all) {
+    switch (what) {
+    case kind::confirmed:
+        break;
+    case kind::returned:
+        return all.returned;
+    case kind::nacked:
+        return all.nacked;
+    case kind::unknown:
+        return all.unknown;
+    case kind::refused:
+        return all.refused;
+    }
+    return all.confirmed;
+}
+
+} // namespace
+
+void publisher_core::bind(std::shared_ptr<channel_core> channel) {
+    channel_ = std::move(channel);
+    channel_->attach(shared_from_this());
+    window_.on_opened(coarse_now());
+    send_waiting();
+    arm_timer();
+}
+
+bool publisher_core::is_writable() const {
+    return channel_ && channel_->is_writable(unsent_bytes_max_);
+}
+
+/// For a message that never enters the window.
+void publisher_core::refuse(outcome_callback& done, publish_outcome why) {
+    ++queue_->records().counted.refused;
+    done(std::move(why));
+}
+
+TASKWIRE_INLINE publisher_core::entry& publisher_core::enter(proto::ticket which,
+                                                             operation_id operation) {
+    if (which >= entries_.size())
+        entries_.resize(which + std::size_t{1});
+    auto& added = entries_[which];
+    if (operation != 0) {
+        cancellable_.emplace(operation, which);
+        added.operation = operation;
+    }
+    return added;
+}
+
+TASKWIRE_INLINE void publisher_core::send_once(const proto::message_head& head, bool is_immediate,
+                                               const offered_body& body, operation_id operation,
+                                               outcome_callback&& done) {
+    const auto size = body.size();
+    const auto sent = channel_->owner().publish(channel_->id(), head, body);
+    if (sent.error)
+        return refuse(done, refused(sent.error));
+    const auto which = window_.add_sent({size, is_immediate}, sent.sequence, coarse_now());
+    enter(which, operation).done = std::move(done);
+    if (!timer_armed_ || window_.is_probing())
+        arm_timer();
+}
+
+void publisher_core::publish(const spec::basic::publish& method,
+                             const spec::basic::properties& properties, const offered_body& body,
+                             operation_id operation, outcome_callback&& done) {
+    if (sends_once() && admits(body.size()))
+        send_once({method, properties}, method.immediate, body, operation, std::move(done));
+    else
+        publish({method, properties, body}, operation, std::move(done));
+}
+
+void publisher_core::publish(outgoing message, operation_id operation, outcome_callback done) {
+    if (message.fault() != errc{}) {
+        const std::error_code fault = message.fault();
+        return refuse(done, publish_outcome{kind::refused, fault,
+                                            fault.message() + ": " + message.fault_text()});
+    }
+    if (ended_)
+        return refuse(done, publish_outcome{kind::refused, ended_.code, describe(ended_)});
+    const auto size = message.body().size();
+    const bool leaves_at_once = admits(size);
+    if (leaves_at_once && sends_once())
+        return send_once(message.head(), message.is_immediate(), message.last_body(), operation,
+                         std::move(done));
+    if (!leaves_at_once && !window_.may_wait(size))
+        return refuse(done, refused(errc::window_full));
+    const bool is_immediate = message.is_immediate();
+    auto kept = std::make_unique<outgoing>(std::move(message));
+    const auto which = window_.add({size, is_immediate}, coarse_now());
+    auto& added = enter(which, operation);
+    added.message = std::move(kept);
+    added.done = std::move(done);
+    if (leaves_at_once)
+        send(which);
+    arm_timer();
+}
+
+/// Sends the first waiting message, and keeps it if it may have to be sent again.
+void publisher_core::send(proto::ticket which) {
+    auto& message = *entries_[which].message;
+    auto& owner = channel_->owner();
+    proto::publish_result sent;
+    try {
+        sent = owner.publish(channel_->id(), message.head(),
+                             sends_once() ? message.last_body() : offered_body{message.body()});
+        if (!sent.error)
+            window_.sent(which, sent.sequence);
+    } catch (...) { // reported to the caller, or to the thread of the strand
+        window_.forget(which);
+        entries_[which] = {};
+        throw;
+    }
+    if (sent.error) {
+        window_.forget(which);
+        complete(which, refused(sent.error));
+    } else if (sends_once()) {
+        entries_[which].message = nullptr;
+    }
+}
+
+void publisher_core::send_waiting() {
+    for (auto next = window_.next_to_send(); next && is_writable(); next = window_.next_to_send())
+        send(*next);
+    if (window_.is_probing())
+        arm_timer();
+    wake();
+    close_if_drained();
+}
+
+/// Completes `ready` when there is room, `drain` when every message has its outcome, and `close`
+/// when there will be no further one.
+void publisher_core::wake() {
+    if (!ready_waiters_.empty() && (ended_ || admits(0)))
+        ready_waiters_.complete_all(ended_);
+    if (!drain_waiters_.empty() && window_.awaited_count() == 0)
+        drain_waiters_.complete_all({});
+    if (ended_ && is_drained_to_close())
+        close_waiters_.complete_all({});
+}
+
+void publisher_core::ready(operation_id operation, close_callback done) {
+    if (ended_)
+        return done(ended_);
+    if (admits(0))
+        return done({});
+    ready_waiters_.add(operation, std::move(done));
+}
+
+void publisher_core::drain(operation_id operation, close_callback done) {
+    if (window_.awaited_count() == 0)
+        return done({});
+    drain_waiters_.add(operation, std::move(done));
+}
+
+void publisher_core::close(operation_id operation, close_callback done) {
+    if (ended_ && window_.awaited_count() == 0)
+        return done({});
+    close_waiters_.add(operation, std::move(done));
+    close_if_drained();
+}
+
+/// May end the publisher, so it is the last thing that a transition does.
+void publisher_core::close_if_drained() {
+    if (ended_ || is_closing_ || !is_drained_to_close())
+        return;
+    if (!channel_)
+        return end({errc::channel_closed});
+    is_closing_ = true;
+    channel_->owner().close_channel(channel_->id());
+}
+
+void publisher_core::release(std::shared_ptr<void> held) {
+    close(0, [held = std::move(held)](const failure&) {});
+}
+
+void publisher_core::cancel(operation_id operation) {
+    if (const auto found = cancellable_.find(operation); found != cancellable_.end()) {
+        window_.cancel(found->second);
+        tell_outcomes(make_error_code(asio::error::operation_aborted), "no longer waited for",
+                      "cancelled before it was sent");
+        return send_waiting();
+    }
+    if (!ready_waiters_.cancel(operation) && !drain_waiters_.cancel(operation) &&
+        !close_waiters_.cancel(operation) && channel_)
+        channel_->cancel(operation);
+}
+
+void publisher_core::stop_probing() {
+    window_.stop_probing();
+    if (window_.next_to_send())
+        send_waiting();
+    else
+        wake();
+}
+
+void publisher_core::abandon() {
+    ended_ = {errc::channel_closed};
+    keeper_ = {};
+    const auto entries = std::exchange(entries_, {});
+    ready_waiters_.abandon();
+    drain_waiters_.abandon();
+    close_waiters_.abandon();
+}
+
+void publisher_core::on_returned(const proto::event::returned& returned) {
+    if (const auto which = window_.on_returned(returned.sequence))
+        entries_[*which].returned = std::make_unique<publish_outcome>(
+            kind::returned, static_cast<reply_code>(returned.method.reply_code),
+            std::string{returned.method.reply_text});
+}
+
+void publisher_core::on_settled(const proto::event::settled& settled) {
+    window_.on_settled(settled.first, settled.last, settled.nacked);
+    tell_outcomes();
+    send_waiting();
+}
+
+/// Messages without an answer end with `code`; the text depends on whether they were sent.
+void publisher_core::tell_outcomes(std::error_code code, std::string_view if_sent,
+                                   std::string_view if_not) {
+    const auto outcome_of = [&](const proto::publish_window::ended& message) {
+        switch (message.what) {
+        case kind::confirmed:
+            break;
+        case kind::returned:
+            return std::move(*entries_[message.which].returned);
+        case kind::nacked:
+            return publish_outcome{kind::nacked, errc::nacked, "the broker refused it"};
+        case kind::unknown:
+            return publish_outcome{kind::unknown, code, std::string{if_sent}};
+        case kind::refused:
+            return publish_outcome{
+                kind::refused, code,
+                with_own_size(std::string{if_not},
+                              ended_ ? nullptr : entries_[message.which].message.get())};
+        }
+        return publish_outcome{kind::confirmed};
+    };
+    while (const auto ended = window_.poll())
+        complete(ended->which, outcome_of(*ended));
+}
+
+TASKWIRE_INLINE void publisher_core::complete(proto::ticket which, publish_outcome outcome) {
+    ++counter_of(outcome.what(), queue_->records().counted);
+    auto& ended = entries_[which];
+    if (ended.operation != 0)
+        cancellable_.erase(std::exchange(ended.operation, 0));
+    if (ended.message && window_.may_be_duplicated(which)) [[unlikely]] {
+        outcome.may_be_duplicated_ = true;
+        ++queue_->records().counted.repeated;
+    }
+    if (ended.message && !outcome.confirmed())
+        outcome.keep(std::move(ended.message));
+    ended.message = nullptr;
+    ended.returned = nullptr;
+    if (!ended.done)
+        return; // there was no memory for the callback
+    ended.done.call_in_place(std::move(outcome));
+    ended.done.reset();
+}
+
+void publisher_core::on_writable() {
+    send_waiting();
+    leave_silent_channel();
+}
+
+/// What is never confirmed takes room until its channel closes, so a client's publisher then gets
+/// another one.
+void publisher_core::leave_silent_channel() {
+    if (keeper_.on_unbound && window_.is_overdue() && is_writable())
+        channel_->owner().close_channel(channel_->id());
+}
+
+/// Each channel takes a message with it, so that this ends; but a broker that closes them before
+/// they are used would keep us busy for ever. If the connection is lost, all publishers get one.
+void publisher_core::ask_for_channel(const std::shared_ptr<channel_core>& after) {
+    again_.expires_after(pause_.next());
+    again_.async_wait([self = shared_from_this(), after](std::error_code stopped) {
+        if (!stopped && !self->ended_ && !after->owner().has_ended())
+            self->keeper_.on_unbound();
+    });
+}
+
+void publisher_core::reopen(session& on) {
+    open_confirming(
+        on, 0,
+        [self = shared_from_this()](const failure& what, std::shared_ptr<channel_core> opened) {
+            if (what)
+                self->end(what);
+            else if (self->ended_)
+                opened->release();
+            else
+                self->bind(std::move(opened));
+        });
+}
+
+void publisher_core::on_closed() {
+    const auto why = channel_->closed_failure();
+    const bool was_unused = window_.is_unused() && !channel_->owner().has_ended();
+    window_.on_lost(*channel_->reason(), channel_->owner().has_ended(), coarse_now());
+    const auto last = std::exchange(channel_, nullptr);
+    const auto text = describe(why);
+    tell_outcomes(why.code, text, text);
+    if (ended_) // before the channel: its client was closed
+        return wake();
+    const bool may_reopen = window_.was_size_refused() && !was_unused && !last->owner().has_ended();
+    if (!(keeper_.on_unbound || may_reopen) || is_closing_ || is_drained_to_close())
+        return end(why);
+    wake();
+    if (!keeper_.on_unbound)
+        return reopen(last->owner());
+    if (was_unused)
+        return ask_for_channel(last);
+    pause_.reset();
+    keeper_.on_unbound();
+}
+
+void publisher_core::end(failure why) {
+    if (ended_)
+        return;
+    ended_ = std::move(why);
+    why_ended_.set(ended_);
+    timer_.cancel();
+    again_.cancel();
+    window_.end();
+    const auto text = describe(ended_);
+    tell_outcomes(ended_.code, text, text);
+    wake();
+    if (const auto told = std::exchange(keeper_, {}); told.on_ended)
+        told.on_ended();
+}
+
+/// One timer for all messages.
+void publisher_core::arm_timer() {
+    if ((timer_armed_ && !window_.is_probing()) ||
+        ended_) // only a probe moves the deadline forward
+        return;
+    const auto next = window_.deadline();
+    if (next == never || (timer_armed_ && timer_.expiry() <= next))
+        return;
+    timer_armed_ = true;
+    timer_.expires_at(next);
+    timer_.async_wait([weak = weak_from_this()](std::error_code fault) {
+        const auto self = weak.lock();
+        if (!self || fault || self->ended_)
+            return;
+        self->timer_armed_ = false;
+        self->expire();
+        self->arm_timer();
+    });
+}
+
+void publisher_core::expire() {
+    window_.on_deadline(std::chrono::steady_clock::now());
+    tell_outcomes(errc::request_timed_out, "no confirm in time", "no room in the window in time");
+    send_waiting();
+    leave_silent_channel();
+}
+
+void publisher_core::request(proto::encoded_method method, operation_id operation,
+                             reply_callback done) {
+    if (!channel_)
+        return done({errc::channel_closed}, nullptr);
+    channel_->request(std::move(method), operation, std::move(done));
+}
+
+template <class Method>
+settle_result publisher_core::settle(proto::channel_id where, const Method& method) {
+    return channel_ ? to_settle_result(channel_->owner().send(where, method))
+                    : settle_result::stale;
+}
+template settle_result publisher_core::settle(proto::channel_id, const spec::basic::ack&);
+template settle_result publisher_core::settle(proto::channel_id, const spec::basic::nack&);
+template settle_result publisher_core::settle(proto::channel_id, const spec::basic::reject&);
+
+asio::awaitable<void> wait_ready(std::shared_ptr<publisher_core> core) {
+    auto& queue = core->queue();
+    if (queue.on_strand() && core->admits(0) && queue.may_go_on())
+        co_return;
+    co_await initiate<>(core, asio::use_awaitable,
+                        [](publisher_core& self, operation_id operation, auto done) {
+                            self.ready(operation, std::move(done));
+                        });
+}
+
+void open_confirming(connection_core& on, operation_id operation, channel_callback done) {
+    on.open_channel(
+        operation, [operation, done = std::move(done)](
+                       const failure& what, const std::shared_ptr<channel_core>& channel) mutable {
+            if (what)
+                return done(what, nullptr);
+            channel->request(proto::encode_method(spec::confirm::select{}), operation,
+                             [channel, done = std::move(done)](const failure& fault,
+                                                               const proto::event::reply*) mutable {
+                                 if (fault)
+                                     channel->release();
+                                 done(fault, fault ? nullptr : channel);
+                             });
+        });
+}
+
+void open_publisher(connection_core& on, const publisher_options& options, operation_id operation,
+                    publisher_callback done) {
+    auto core = std::make_shared<publisher_core>(on.queue(), options);
+    open_confirming(on, operation,
+                    [core = std::move(core), done = std::move(done)](
+                        const failure& what, std::shared_ptr<channel_core> channel) mutable {
+                        if (!what)
+                            core->bind(std::move(channel));
+                        done(what, what ? nullptr : core);
+                    });
+}
+
+} // namespace taskwire::detail

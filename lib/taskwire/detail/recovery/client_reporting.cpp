@@ -1,0 +1,100 @@
+// The part of client_core that tells a program what has happened.
+#include <taskwire/detail/recovery/client_core.hpp>
+
+#include <taskwire/detail/async/process.hpp>
+#include <taskwire/detail/session/session.hpp>
+
+namespace taskwire::detail {
+namespace {
+
+void log_refusals(completion_queue& to, log_level level, const std::string& verdict,
+                  const std::vector<client_event::recovered::failure>& refusals) {
+    for (const auto& each : refusals)
+        log(to, level, verdict + each.what + ": " + describe(each.why));
+}
+
+void log_event(completion_queue&, const client_event::lost&) {} // the session has logged it
+
+void log_event(completion_queue& to, const client_event::waiting& event) {
+    log(to, log_level::info, "next attempt in " + std::to_string(event.pause.count()) + " ms");
+}
+
+void log_event(completion_queue& to, const client_event::recovered& event) {
+    log(to, log_level::info, "restored after " + std::to_string(event.outage.count()) + " ms");
+    log_refusals(to, log_level::warning, "refused for now: ", event.refused_for_now);
+    log_refusals(to, log_level::error, "not restored: ", event.failures);
+}
+
+void log_event(completion_queue& to, const client_event::completed& event) {
+    log_refusals(to, log_level::error, "not restored: ", event.failures);
+}
+
+/// What an event reports as given up, in one line; empty if nothing is.
+template <class Event>
+std::string summarize_failures(const Event& event) {
+    if constexpr (requires { event.failures; }) {
+        if (!event.failures.empty()) {
+            const auto& first = event.failures.front();
+            const auto other_count = event.failures.size() - 1;
+            return "not restored after a reconnect: " + first.what + ": " + describe(first.why) +
+                   (other_count == 0 ? "" : " (and " + std::to_string(other_count) + " more)");
+        }
+    }
+    return {};
+}
+
+} // namespace
+
+/// For problems that no call reports: a program without callbacks would never learn of them.
+void client_core::print_if_unobserved(std::string_view line) const {
+    if (!line.empty() && !options_.on_event && !options_.connect.on_log)
+        print_to_stderr(line);
+}
+
+/// A replay that always ends its connection gives nothing up, but never finishes either.
+void client_core::note_interrupted_replay(const close_reason& reason) {
+    constexpr unsigned reported_count = 5;
+    if (++interrupted_replay_count_ == reported_count)
+        print_if_unobserved("recovery keeps losing its connection: " + describe(reason));
+}
+
+void client_core::warn_of_qos() {
+    constexpr std::string_view warning =
+        "basic.qos through client.request has no effect, because each consumer has its own "
+        "channel; set consumer_options::prefetch_count instead";
+    if (std::exchange(has_warned_of_qos_, true))
+        return;
+    log(*queue_, log_level::warning, warning);
+    print_if_unobserved(warning);
+}
+
+/// Queued with the completions: deliveries of the lost connection may still be among them.
+void client_core::tell(any_client_event event) {
+    std::visit(
+        [this](const auto& each) {
+            log_event(*queue_, each);
+            print_if_unobserved(summarize_failures(each));
+        },
+        event);
+    if (options_.on_event)
+        queue_->push([self = shared_from_this(), event = std::move(event)] {
+            self->options_.on_event(event);
+        });
+}
+
+counters client_core::read_counters() const {
+    return session_ ? session_->read_counters() : counters{};
+}
+
+time_point client_core::last_traffic_at() const {
+    return is_connected() ? session_->last_traffic_at() : time_point::min();
+}
+
+void client_core::queue_name(std::string_view declared,
+                             callback<const failure&, std::string> done) const {
+    if (!is_connected() || !recovery_.is_established())
+        return done(not_connected(), {});
+    done({}, topology_.present_name(declared));
+}
+
+} // namespace taskwire::detail
