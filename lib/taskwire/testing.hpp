@@ -18,7 +18,8 @@
 
 namespace taskwire::detail::test_broker {
 class shared_server;
-}
+struct broker_access;
+} // namespace taskwire::detail::test_broker
 
 /// For unit tests of programs that use the client. Link `taskwire::testing`.
 namespace taskwire::testing {
@@ -137,7 +138,7 @@ class broker {
     /// `crash` in the run for that point.
     void crash_point(std::string_view name);
     /// Calls `program`. If that throws after the fault of a `sweep`, calls it once more, as a
-    /// service manager restarts a process.
+    /// service manager restarts a process. A `broker_error` fails the test, so it is rethrown.
     void supervise(const std::function<void()>& program);
     /// The points passed so far, such as "before receiving basic.ack #2", grouped by kind.
     [[nodiscard]] std::vector<std::string> points() const;
@@ -147,6 +148,8 @@ class broker {
     [[nodiscard]] std::string fault_point() const;
 
   private:
+    friend struct detail::test_broker::broker_access;
+
     std::shared_ptr<detail::test_broker::shared_server> server_;
     std::chrono::milliseconds wait_timeout_;
     int exceptions_at_start_ = std::uncaught_exceptions();

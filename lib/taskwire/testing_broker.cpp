@@ -18,7 +18,7 @@ using model::server;
 template <class Action>
 auto checked(Action action) {
     return [action](server& state) {
-        if (const auto report = state.faults.take_missing_feature())
+        if (const auto report = state.failures.take_unreported())
             throw broker_error{*report};
         if (state.status == server::run_status::shut_down)
             throw broker_error{"the test broker was shut down"};
@@ -49,7 +49,7 @@ broker::broker(std::chrono::milliseconds wait_timeout)
 broker::~broker() {
     shut_down();
     server_->inspect([&](server& state) {
-        if (const auto report = state.faults.take_missing_feature()) {
+        if (const auto report = state.failures.take_unreported()) {
             std::cerr << *report << '\n';
             if (std::uncaught_exceptions() == exceptions_at_start_)
                 std::abort();
@@ -176,10 +176,13 @@ void broker::wait_until(const std::function<bool()>& condition,
         verify();
         return condition();
     };
-    if (!server_->wait_until(is_met, wait_timeout_))
-        throw broker_error{"timed out after " + std::to_string(wait_timeout_.count()) +
-                           " ms of waiting until " + std::string{description} +
-                           server_->inspect(describe_queues)};
+    if (server_->wait_until(is_met, wait_timeout_))
+        return;
+    const auto text = "timed out after " + std::to_string(wait_timeout_.count()) +
+                      " ms of waiting until " + std::string{description} +
+                      server_->inspect(describe_queues);
+    server_->inspect([&](server& state) { state.failures.add_timeout(text); });
+    throw broker_error{text};
 }
 
 void broker::nack_next(std::size_t count) {
@@ -230,13 +233,20 @@ void broker::crash_point(std::string_view name) {
 }
 
 void broker::supervise(const std::function<void()>& program) {
+    const auto history = [](server& state) { return state.failures.history(); };
+    const auto earlier_count = server_->inspect(history).size();
     try {
         program();
         return;
+    } catch (const broker_error&) {
+        throw;
     } catch (...) {
         if (!server_->inspect([](server& state) { return state.faults.has_failed(); }))
             throw;
         verify();
+        // The program may have caught a broker_error, and thrown an exception of its own.
+        if (const auto failures = server_->inspect(history); failures.size() > earlier_count)
+            throw broker_error{failures[earlier_count]};
     }
     program();
 }

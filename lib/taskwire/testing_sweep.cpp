@@ -5,9 +5,24 @@
 #include <optional>
 #include <ostream>
 
+#include <taskwire/detail/test_broker/shared_server.hpp>
+
+namespace taskwire::detail::test_broker {
+
+/// Lets a sweep read what a broker has recorded.
+struct broker_access {
+    static auto inspect(const testing::broker& broker, auto function) {
+        return broker.server_->inspect(function);
+    }
+};
+
+} // namespace taskwire::detail::test_broker
+
 namespace taskwire::testing {
 namespace {
 
+using detail::test_broker::broker_access;
+using detail::test_broker::server;
 using std::chrono::milliseconds;
 
 /// Runs the scenario, and returns why it has failed, if it has.
@@ -21,10 +36,12 @@ std::optional<std::string> find_failure(const scenario& test, broker& fresh) {
     }
     try {
         fresh.verify();
-    } catch (const broker_error& missing_feature) {
-        reason = missing_feature.what();
+    } catch (const broker_error& failure) {
+        reason = failure.what();
     }
-    return reason;
+    const auto missing_feature = broker_access::inspect(
+        fresh, [](const server& state) { return state.failures.first_missing_feature(); });
+    return missing_feature ? missing_feature : reason;
 }
 
 /// Like the overload above, but a second thread shuts the broker down after `timeout`.

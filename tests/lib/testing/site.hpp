@@ -53,6 +53,12 @@ inline delivery take(const blocking::consumer& consumer) {
     return consumer.next_within(30s).value();
 }
 
+/// Uses a feature that the test broker lacks, and ignores the client's error.
+inline void use_missing_feature(const testing::broker& broker) {
+    const auto publisher = blocking::client{broker.options()}.open_publisher();
+    std::ignore = publisher.publish({}, {.headers = table{{"CC", array{"jobs"}}}}, "");
+}
+
 /// The fixture of a scenario: a broker, a client, and names that no other scenario has.
 struct site {
     ~site() {

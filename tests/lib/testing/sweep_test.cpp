@@ -136,6 +136,43 @@ TEST_CASE("a sweep that proves nothing fails") {
     CHECK(report(broken) == "1 of 1 runs failed\n  without a fault: broken");
 }
 
+TEST_CASE("supervise does not restart a program after an error of the test broker") {
+    testing::broker broker{1ms};
+    broker.fail_at("crash in insert #1");
+    CHECK_THROWS_AS(broker.crash_point("insert"), testing::crash);
+    const auto count_starts = [&](const std::function<void()>& program) {
+        int starts = 0;
+        CHECK_THROWS(broker.supervise([&] {
+            ++starts;
+            program();
+        }));
+        return starts;
+    };
+    const auto wait = [&] { broker.wait_for_messages("jobs"); };
+    const auto wait_with_own_error = [&] {
+        CHECK_THROWS_AS(wait(), testing::broker_error);
+        throw std::runtime_error{"the service has failed"};
+    };
+    CHECK(count_starts(wait) == 1);
+    CHECK(count_starts(wait_with_own_error) == 1);
+    CHECK(count_starts([&] { std::ignore = broker.stats("typo"); }) == 1);
+    CHECK(count_starts([&] {
+              use_missing_feature(broker);
+              wait_with_own_error();
+          }) == 1);
+    CHECK(count_starts([] { throw std::runtime_error{"a crash"}; }) == 2);
+}
+
+TEST_CASE("a missing feature fails a sweep even if the scenario catches its report") {
+    const auto result = testing::sweep([](testing::broker& broker) {
+        use_missing_feature(broker);
+        CHECK_THROWS_AS(broker.verify(), testing::broker_error);
+        return true;
+    });
+    CHECK(result.runs == 1);
+    CHECK(report(result).ends_with("does not implement the header 'CC'"));
+}
+
 TEST_SUITE_END();
 
 } // namespace

@@ -97,7 +97,7 @@ bool connection::on_frame(const frame& next) {
         else if (channels_.contains(next.channel))
             channels_.at(next.channel).on_content(next);
     } catch (const missing_feature& reason) {
-        faults_.report_missing_feature(reason.what());
+        failures_.add_missing_feature(reason.what());
         if (next.channel == 0) // a client does not retry a login after this code
             close({reply_code::not_allowed, reason.what()}, id);
         else

@@ -7,14 +7,15 @@
 #include <string_view>
 
 #include <taskwire/detail/test_broker/channel.hpp>
+#include <taskwire/detail/test_broker/test_failures.hpp>
 
 namespace taskwire::detail::test_broker {
 
 /// The broker's side of a connection: the handshake, the channels, and their errors.
 class connection {
   public:
-    connection(virtual_host& host, fault_plan& faults)
-        : client(faults), host_(host), faults_(faults) {}
+    connection(virtual_host& host, fault_plan& faults, test_failures& failures)
+        : client(faults), host_(host), faults_(faults), failures_(failures) {}
 
     /// Executes the complete frames among these bytes and earlier ones.
     void receive(std::string_view bytes);
@@ -40,6 +41,7 @@ class connection {
 
     virtual_host& host_;
     fault_plan& faults_;
+    test_failures& failures_;
     phase phase_ = phase::protocol_header;
     std::string input_;
     std::map<std::uint16_t, channel> channels_; ///< frames for other channels are ignored

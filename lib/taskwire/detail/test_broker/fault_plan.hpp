@@ -1,25 +1,19 @@
 #pragma once
 
 #include <cstddef>
-#include <optional>
 #include <string>
 #include <string_view>
-#include <utility>
 #include <vector>
 
 namespace taskwire::detail::test_broker {
 
-/// The faults that a test has requested, and any missing feature that is not reported to it yet.
+/// The faults that a test has requested.
 class fault_plan {
   public:
     /// Counts a point such as "before sending" "basic.ack". True if it is the chosen one.
     bool fails_at(std::string_view moment, std::string_view subject);
     bool has_failed() const { return has_failed_; }
     std::vector<std::string> passed_points() const;
-
-    /// Keeps the first report, because later ones can be its consequences.
-    void report_missing_feature(const std::string& text) { report_ = report_.value_or(text); }
-    std::optional<std::string> take_missing_feature() { return std::exchange(report_, {}); }
 
     std::string chosen_point;
     std::size_t nacks_left = 0;
@@ -34,7 +28,6 @@ class fault_plan {
     };
 
     std::vector<point_counter> counters_;
-    std::optional<std::string> report_;
     bool has_failed_ = false;
 };
 

@@ -20,7 +20,7 @@ std::shared_ptr<connection> server::accept() {
     if (status == run_status::stopped)
         throw std::system_error{make_error_code(std::errc::connection_refused),
                                 "the test broker is stopped"};
-    return connections_.emplace_back(std::make_shared<connection>(host, faults));
+    return connections_.emplace_back(std::make_shared<connection>(host, faults, failures));
 }
 
 void server::set_alarm(bool has_alarm) {

@@ -27,6 +27,7 @@ class server {
 
     virtual_host host;
     fault_plan faults;
+    test_failures failures;
     run_status status = run_status::running;
 
   private:
