@@ -66,8 +66,8 @@ class broker {
     broker(const broker&) = delete;
     /// Assignment is not possible either.
     broker& operator=(const broker&) = delete;
-    /// Does `shut_down`. If a missing feature is still unreported, prints it and aborts the
-    /// program, unless an exception is already leaving the test.
+    /// Does `shut_down`. If a missing feature is still unreported, prints it and makes the
+    /// process fail when it exits. See also `on_missing_feature`.
     ~broker();
 
     /// Options for any client: they lead to this broker, and reconnect within milliseconds.
@@ -75,6 +75,9 @@ class broker {
     /// Throws, once, if a client has used a feature that is not implemented. All calls that fill,
     /// inspect, wait for or disturb the broker check this first.
     void verify() const;
+    /// The destructor passes an unreported missing feature to `callback`, instead of failing the
+    /// process, so that a fixture can fail its own test. If the callback throws, the process fails.
+    void on_missing_feature(std::function<void(const std::string&)> callback);
     /// Accepts queues that are neither durable nor exclusive, as RabbitMQ does before 4.3.
     void permit_transient_queues();
 
@@ -152,7 +155,6 @@ class broker {
 
     std::shared_ptr<detail::test_broker::shared_server> server_;
     std::chrono::milliseconds wait_timeout_;
-    int exceptions_at_start_ = std::uncaught_exceptions();
 };
 
 /// A test on a fresh broker. It fails if it returns false or throws.

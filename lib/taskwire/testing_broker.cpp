@@ -1,9 +1,9 @@
 #include <taskwire/testing.hpp>
 
 #include <algorithm>
-#include <cstdlib>
 #include <iostream>
 
+#include <taskwire/detail/test_broker/failing_exit.hpp>
 #include <taskwire/detail/test_broker/memory_stream.hpp>
 #include <taskwire/detail/test_broker/refusal.hpp>
 #include <taskwire/detail/test_broker/shared_server.hpp>
@@ -39,6 +39,18 @@ std::string describe_queues(const server& state) {
     return text.empty() ? "\n  there are no queues" : text;
 }
 
+void report_missing_feature(const std::string& text,
+                            const std::function<void(const std::string&)>& callback) {
+    try {
+        if (callback)
+            return callback(text);
+    } catch (...) {
+        std::cerr << "the callback of on_missing_feature has thrown an exception\n";
+    }
+    std::cerr << text << '\n';
+    model::fail_at_exit();
+}
+
 } // namespace
 
 broker::broker(std::chrono::milliseconds wait_timeout)
@@ -48,13 +60,10 @@ broker::broker(std::chrono::milliseconds wait_timeout)
 
 broker::~broker() {
     shut_down();
-    server_->inspect([&](server& state) {
-        if (const auto report = state.failures.take_unreported()) {
-            std::cerr << *report << '\n';
-            if (std::uncaught_exceptions() == exceptions_at_start_)
-                std::abort();
-        }
-    });
+    auto failures =
+        server_->inspect([](server& state) { return std::exchange(state.failures, {}); });
+    if (const auto text = failures.take_unreported())
+        report_missing_feature(*text, failures.on_missing_feature);
 }
 
 client_options broker::options() const {
@@ -69,6 +78,10 @@ client_options broker::options() const {
 
 void broker::verify() const {
     server_->inspect(checked([](server&) {}));
+}
+
+void broker::on_missing_feature(std::function<void(const std::string&)> callback) {
+    server_->inspect([&](server& state) { state.failures.on_missing_feature.swap(callback); });
 }
 
 void broker::permit_transient_queues() {

@@ -14,10 +14,9 @@ taskwire_add_test(testing.page fast
     COMMAND ${CMAKE_COMMAND} -D PAGE=${PROJECT_SOURCE_DIR}/lib/docs/testing.md -D EXAMPLE=${example}
         -P ${CMAKE_CURRENT_SOURCE_DIR}/page_test.cmake)
 if(NOT WIN32)
-    taskwire_add_test(testing.abort fast
-        COMMAND sh -c [["$@" || echo "status $?"]]
-            sh ${CMAKE_CROSSCOMPILING_EMULATOR} $<TARGET_FILE:testing_test> --no-skip --test-suite=abort
-        PROPERTIES PASS_REGULAR_EXPRESSION "does not implement the header 'CC'.*status 134")
+    taskwire_add_test(testing.exit fast
+        COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/exit_test.sh
+            ${CMAKE_CROSSCOMPILING_EMULATOR} $<TARGET_FILE:testing_test> --no-skip --test-suite=exit)
 endif()
 
 taskwire_add_test(testing.scenarios default BROKER THREADED

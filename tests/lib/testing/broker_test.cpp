@@ -164,10 +164,41 @@ TEST_CASE("the client and the test both learn the name of a missing feature") {
     CHECK(publisher.publish({}, {}, "").confirmed());
 }
 
-TEST_CASE("an ignored missing feature aborts" * doctest::test_suite("abort") * doctest::skip()) {
-    const testing::broker broker;
-    const auto publisher = blocking::client{broker.options()}.open_publisher();
-    std::ignore = publisher.publish({}, {.headers = table{{"CC", array{"jobs"}}}}, "");
+TEST_CASE("the callback gets a missing feature only if no call has reported it") {
+    texts reports;
+    for (const bool is_verified : {true, false}) {
+        testing::broker broker;
+        broker.on_missing_feature([&](const std::string& text) { reports.push_back(text); });
+        use_missing_feature(broker);
+        if (is_verified)
+            CHECK_THROWS_AS(broker.verify(), testing::broker_error);
+        CHECK(reports.empty());
+    }
+    REQUIRE(reports.size() == 1);
+    CHECK(reports[0].ends_with("does not implement the header 'CC'"));
+}
+
+// exit_test.sh runs each subcase in a process of its own.
+TEST_CASE("an unreported missing feature" * doctest::test_suite("exit") * doctest::skip()) {
+    SUBCASE("local") {
+        use_missing_feature(testing::broker{});
+    }
+    SUBCASE("static") {
+        static const testing::broker broker;
+        use_missing_feature(broker);
+    }
+    SUBCASE("unwinding") {
+        CHECK_THROWS([] {
+            const testing::broker broker;
+            use_missing_feature(broker);
+            throw std::runtime_error{"an error that the test expects"};
+        }());
+    }
+    SUBCASE("throwing-callback") {
+        testing::broker broker;
+        broker.on_missing_feature([](const std::string& text) { throw std::runtime_error{text}; });
+        use_missing_feature(broker);
+    }
 }
 
 TEST_CASE("a client that outlives the broker gives up") {

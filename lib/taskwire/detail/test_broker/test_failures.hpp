@@ -1,5 +1,6 @@
 #pragma once
 
+#include <functional>
 #include <optional>
 #include <string>
 #include <utility>
@@ -25,6 +26,8 @@ class test_failures {
         return first_missing_feature_;
     }
     const std::vector<std::string>& history() const { return history_; }
+
+    std::function<void(const std::string&)> on_missing_feature; ///< for the broker's destructor
 
   private:
     std::vector<std::string> history_;
