@@ -143,9 +143,10 @@ class broker {
     /// Calls `program`. If that throws after the fault of a `sweep`, calls it once more, as a
     /// service manager restarts a process. A `broker_error` fails the test, so it is rethrown.
     void supervise(const std::function<void()>& program);
-    /// The points passed so far, such as "before receiving basic.ack #2", grouped by kind.
+    /// The points passed so far, such as "before receiving basic.ack #2", grouped by kind. They
+    /// exclude the points that `sweep_options` adds.
     [[nodiscard]] std::vector<std::string> points() const;
-    /// Makes the connection or `crash_point` fail that reaches this point. `sweep` calls this.
+    /// Injects the fault of this point when it is reached. `sweep` calls this.
     void fail_at(std::string_view point);
     /// The argument of `fail_at`, to label a test's own assertions; empty if there is none.
     [[nodiscard]] std::string fault_point() const;
@@ -159,6 +160,14 @@ class broker {
 
 /// A test on a fresh broker. It fails if it returns false or throws.
 using scenario = std::function<bool(broker&)>;
+
+/// The faults that a `sweep` injects in addition to lost connections and crashes.
+struct sweep_options {
+    /// Discards and nacks each message that is published with confirms: "nack of basic.publish #1".
+    bool nacks = false;
+    /// Restarts the broker wherever a connection can be lost: "restart after sending basic.ack #1".
+    bool restarts = false;
+};
 
 /// What a `sweep` has found.
 struct [[nodiscard]] sweep_result {
@@ -185,7 +194,10 @@ std::ostream& operator<<(std::ostream& stream, const sweep_result& result);
 /// sends one. A run fails after `run_timeout`, and `broker::shut_down` then ends its waits.
 sweep_result sweep(const scenario& test,
                    std::chrono::milliseconds run_timeout = std::chrono::seconds{10});
-/// Repeats one run. It also fails if the scenario does not reach the point.
+/// The same with further faults, one in each run.
+sweep_result sweep(const sweep_options& options, const scenario& test,
+                   std::chrono::milliseconds run_timeout = std::chrono::seconds{10});
+/// Repeats one run of any sweep. It also fails if the scenario does not reach the point.
 sweep_result sweep(const scenario& test, std::string_view point,
                    std::chrono::milliseconds run_timeout = std::chrono::seconds{10});
 

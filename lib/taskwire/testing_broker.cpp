@@ -240,7 +240,7 @@ void broker::shut_down() {
 
 void broker::crash_point(std::string_view name) {
     server_->change([&](server& state) {
-        if (state.faults.fails_at("crash in", name))
+        if (state.faults.fails_at(model::fault_kind::crash, "crash in", name))
             throw crash{state.faults.chosen_point};
     });
 }
@@ -265,7 +265,10 @@ void broker::supervise(const std::function<void()>& program) {
 }
 
 std::vector<std::string> broker::points() const {
-    return server_->inspect([](server& state) { return state.faults.passed_points(); });
+    return server_->inspect([](server& state) {
+        return state.faults.passed_points(
+            {model::fault_kind::lost_connection, model::fault_kind::crash});
+    });
 }
 
 void broker::fail_at(std::string_view point) {

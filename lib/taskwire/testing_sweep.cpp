@@ -22,6 +22,7 @@ namespace taskwire::testing {
 namespace {
 
 using detail::test_broker::broker_access;
+using detail::test_broker::fault_kind;
 using detail::test_broker::server;
 using std::chrono::milliseconds;
 
@@ -62,27 +63,47 @@ std::optional<std::string> find_failure(const scenario& test, broker& fresh, mil
     return reason;
 }
 
+/// The points that the broker has passed, for a sweep with these options.
+std::vector<std::string> points_of(const broker& used, const sweep_options& options) {
+    std::set<fault_kind> faults;
+    if (options.nacks)
+        faults.insert(fault_kind::nack);
+    if (options.restarts)
+        faults.insert(fault_kind::restart);
+    const auto further_points = broker_access::inspect(
+        used, [&](const server& state) { return state.faults.passed_points(faults); });
+    auto points = used.points();
+    points.insert(points.end(), further_points.begin(), further_points.end());
+    return points;
+}
+
 /// Runs the scenario with a fault at `point`, adds the outcome to `result`, and returns the points
 /// that the run has passed.
 std::vector<std::string> run_once(const scenario& test, const std::string& point,
-                                  milliseconds timeout, sweep_result& result) {
+                                  milliseconds timeout, sweep_result& result,
+                                  const sweep_options& options = {}) {
     broker fresh;
     fresh.fail_at(point);
     const auto reason = find_failure(test, fresh, timeout);
     ++result.runs;
     if (reason)
         result.failures.push_back({point, *reason});
-    auto passed = fresh.points();
-    if (!point.empty() && std::ranges::find(passed, point) == passed.end())
+    const bool is_reached = broker_access::inspect(
+        fresh, [](const server& state) { return state.faults.has_failed(); });
+    if (!point.empty() && !is_reached)
         result.unreached.push_back(point);
-    return passed;
+    return points_of(fresh, options);
 }
 
 } // namespace
 
 sweep_result sweep(const scenario& test, milliseconds run_timeout) {
+    return sweep(sweep_options{}, test, run_timeout);
+}
+
+sweep_result sweep(const sweep_options& options, const scenario& test, milliseconds run_timeout) {
     sweep_result result;
-    const auto points = run_once(test, {}, run_timeout, result);
+    const auto points = run_once(test, {}, run_timeout, result, options);
     if (!result)
         return result;
     if (points.empty())

@@ -173,6 +173,64 @@ TEST_CASE("a missing feature fails a sweep even if the scenario catches its repo
     CHECK(report(result).ends_with("does not implement the header 'CC'"));
 }
 
+/// Publishes a message until its outcome is final, and checks that the queue has it.
+testing::scenario publishes(std::uint8_t mode, const std::set<kind>& final_outcomes) {
+    return [=](testing::broker& broker) {
+        broker.declare_queue("jobs");
+        broker.supervise([&] {
+            const auto publisher = blocking::client{broker.options()}.open_publisher();
+            const auto outcome =
+                publisher.publish({.routing_key = "jobs"}, {.delivery_mode = mode}, "a");
+            if (!final_outcomes.contains(outcome.status()))
+                throw std::runtime_error{"not published"};
+        });
+        return !broker.is_drained("jobs");
+    };
+}
+
+TEST_CASE("only a sweep with nacks finds an ignored nack") {
+    const auto scenario = publishes(delivery_mode::persistent, {kind::confirmed, kind::nacked});
+    CHECK(testing::sweep(scenario));
+    CHECK(testing::sweep({.restarts = true}, scenario));
+    const auto result = testing::sweep({.nacks = true}, scenario);
+    CHECK(result.failures.size() == 1);
+    CHECK(has_failed_at(result, "nack of basic.publish #1"));
+    CHECK(report(testing::sweep(scenario, "nack of basic.publish #1")).ends_with("returned false"));
+}
+
+TEST_CASE("only a sweep with restarts finds a transient message") {
+    const auto scenario = publishes(delivery_mode::transient, {kind::confirmed});
+    CHECK(testing::sweep(scenario));
+    CHECK(testing::sweep({.nacks = true}, scenario));
+    const std::string point = "restart after sending basic.ack #1";
+    CHECK(has_failed_at(testing::sweep({.restarts = true}, scenario, 60s), point));
+    CHECK(report(testing::sweep(scenario, point)).ends_with("returned false"));
+}
+
+TEST_CASE("a sweep with all faults passes a correct relay with two connections") {
+    const auto result =
+        testing::sweep({.nacks = true, .restarts = true}, [](testing::broker& broker) {
+            broker.fill("orders", {"tea"});
+            broker.declare_queue("invoices");
+            broker.supervise([&] {
+                const auto invoices = blocking::client{broker.options()}.open_publisher();
+                const auto orders = blocking::client{broker.options()}.open_consumer("orders");
+                const spec::basic::properties persistent{.delivery_mode =
+                                                             delivery_mode::persistent};
+                while (!broker.is_drained("orders")) {
+                    const auto order = orders.next_within(1ms);
+                    if (order && invoices.publish({"", "invoices"}, persistent, "").confirmed())
+                        orders.ack(*order);
+                    else if (order)
+                        orders.nack(*order, true);
+                }
+            });
+            return !broker.is_drained("invoices");
+        });
+    CHECK(result);
+    CHECK(result.runs > 80);
+}
+
 TEST_SUITE_END();
 
 } // namespace

@@ -98,11 +98,8 @@ void channel::publish(message item, bool is_mandatory) {
             throw refusal{reply_code::precondition_failed, "fast reply consumer does not exist"};
         item.properties.reply_to = reply_queue_;
     }
-    auto result = publish_result::rejected;
-    if (has_confirms_ && faults_.nacks_left != 0)
-        --faults_.nacks_left;
-    else
-        result = host_.publish(item);
+    const bool is_nacked = has_confirms_ && faults_.nacks_publish();
+    const auto result = is_nacked ? publish_result::rejected : host_.publish(item);
 
     if (result == publish_result::unroutable && is_mandatory) {
         const spec::basic::return_ method{static_cast<std::uint16_t>(reply_code::no_route),

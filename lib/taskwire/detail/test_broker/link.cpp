@@ -27,8 +27,15 @@ void link::send_heartbeat() {
 }
 
 bool link::survives(std::string_view moment, method_id method) {
-    if (is_up_ && faults_.fails_at(moment, spec::method_name(method)))
+    if (!is_up_)
+        return false;
+    const auto name = spec::method_name(method);
+    if (faults_.fails_at(fault_kind::lost_connection, moment, name))
         cut();
+    if (faults_.fails_at(fault_kind::restart, std::string{"restart "}.append(moment), name)) {
+        faults_.is_restart_due = true;
+        cut();
+    }
     return is_up_;
 }
 

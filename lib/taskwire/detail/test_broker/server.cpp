@@ -37,6 +37,10 @@ void server::drop_connections() {
 
 void server::stop() {
     status = run_status::stopped;
+    reset();
+}
+
+void server::reset() {
     for (const auto& peer : connections_)
         peer->close({reply_code::connection_forced,
                      "broker forced connection closure with reason 'shutdown'"});
@@ -48,6 +52,10 @@ void server::dispatch() {
     // In a sweep a delivery can cut a link, and that requeues messages for other connections.
     for (;;) {
         host.dispatch();
+        if (std::exchange(faults.is_restart_due, false)) {
+            reset();
+            continue;
+        }
         const auto lost = std::ranges::find_if(
             connections_, [](const auto& peer) { return !peer->client.is_up(); });
         if (lost == connections_.end())

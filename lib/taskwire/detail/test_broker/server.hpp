@@ -31,6 +31,9 @@ class server {
     run_status status = run_status::running;
 
   private:
+    /// Closes the connections, and removes what does not survive a restart.
+    void reset();
+
     std::vector<std::shared_ptr<connection>> connections_;
 };
 
