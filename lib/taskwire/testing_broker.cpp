@@ -154,9 +154,10 @@ bool broker::is_drained(std::string_view queue) const {
 std::vector<delivery> broker::messages(std::string_view queue) const {
     return server_->inspect(checked([&](server& state) {
         std::vector<delivery> copies;
-        for (const auto& entry : state.host.find(queue).ready)
+        const auto& source = state.host.find(queue);
+        for (const auto& entry : source.ready)
             copies.push_back(make_delivery(entry.deliver_method({}, 0),
-                                           entry.delivered_properties(), entry.item.body));
+                                           source.delivered_properties(entry), entry.item.body));
         return copies;
     }));
 }

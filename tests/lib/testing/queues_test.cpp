@@ -1,10 +1,5 @@
 // The flags and arguments of queues.
-#include <asio/thread_pool.hpp>
-#include <asio/use_future.hpp>
-
 #include <lib/testing/site.hpp>
-#include <taskwire/connection.hpp>
-#include <taskwire/detail/session/server_version.hpp>
 
 namespace taskwire::test {
 namespace {
@@ -73,15 +68,9 @@ TEST_CASE_FIXTURE(site, "inequivalent and invalid declarations are refused") {
 }
 
 TEST_CASE_FIXTURE(site, "since RabbitMQ 4.3, a new queue must be durable or exclusive") {
-    asio::thread_pool pool{1};
-    const auto link =
-        connection::connect(pool.get_executor(), broker.options().connect, asio::use_future).get();
-    const auto version = detail::server_version(link.server_properties());
-    link.close(asio::use_future).get();
-
     const spec::queue::declare transient{.queue = declared.emplace_back(new_name())};
     const blocking::client other{broker.options()};
-    if (version >= std::array{4U, 3U, 0U}) {
+    if (broker.is_at_least_4_3()) {
         const auto fault = thrown_by([&] { return other.request(transient); });
         CHECK(fault.code() == reply_code::internal_error);
         CHECK(says(fault, "transient_nonexcl_queues"));
@@ -153,10 +142,10 @@ TEST_CASE_FIXTURE(site, "a rejected message comes back through a retry queue, wi
     auto message = take(consumer);
     for (const int round : {1, 2}) {
         consumer.reject(message, false);
-        consumer.pause(); // the reply shows that the broker has the rejection
-        broker.let_pass(20ms);
-        consumer.resume();
-        message = take(consumer);
+        std::optional<delivery> next;
+        while (!(next = consumer.next_within(1ms))) // the rejection reaches the broker later
+            broker.let_pass(20ms);
+        message = std::move(*next);
         CHECK_FALSE(message.redelivered());
         CHECK(message.headers().get<std::string>("x-first-death-reason") == "rejected");
         CHECK(latest_death(message).get<std::string>("queue") == retry);
@@ -191,6 +180,30 @@ TEST_CASE_FIXTURE(site, "a quorum queue counts failed deliveries up to its limit
         consumer.reject(message, true);
     }
     const auto poison = take(client.open_consumer(failed));
+    CHECK(latest_death(poison).get<std::string>("reason") == "delivery_limit");
+}
+
+TEST_CASE_FIXTURE(site, "since RabbitMQ 4.3, a dead letter keeps its delivery count") {
+    if (!broker.is_at_least_4_3())
+        return;
+    const auto exchange = new_exchange("fanout");
+    const auto work = new_queue({{"x-queue-type", "quorum"},
+                                 {"x-delivery-limit", 2},
+                                 {"x-dead-letter-exchange", exchange}});
+    const auto retry = new_queue(with_target(work));
+    client.request(spec::queue::bind{retry, exchange});
+    fill(work, {"a"});
+    const auto worker = client.open_consumer(work);
+    const auto retries = client.open_consumer(retry);
+    for (const unsigned count : {0U, 1U, 2U}) {
+        const auto message = take(worker);
+        CHECK(message.delivery_count() == count);
+        CHECK(message.redelivered() == (count != 0));
+        worker.reject(message, false);
+        retries.nack(take(retries), false);
+    }
+    worker.reject(take(worker), true);
+    const auto poison = take(retries);
     CHECK(latest_death(poison).get<std::string>("reason") == "delivery_limit");
 }
 

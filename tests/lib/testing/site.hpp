@@ -5,7 +5,12 @@
 #include <string>
 #include <vector>
 
+#include <asio/thread_pool.hpp>
+#include <asio/use_future.hpp>
+
 #include <lib/blocking/support.hpp>
+#include <taskwire/connection.hpp>
+#include <taskwire/detail/session/server_version.hpp>
 #include <taskwire/testing.hpp>
 
 namespace taskwire::test {
@@ -23,6 +28,15 @@ class either_broker {
         result.recovery.pause_max = 200ms;
         result.request_wait = 30s;
         return result;
+    }
+
+    bool is_at_least_4_3() const {
+        asio::thread_pool pool{1};
+        const auto link =
+            connection::connect(pool.get_executor(), options().connect, asio::use_future).get();
+        const auto version = detail::server_version(link.server_properties());
+        link.close(asio::use_future).get();
+        return version >= std::array{4U, 3U, 0U};
     }
 
     /// RabbitMQ's time passes while the scenario waits for the effect.

@@ -54,7 +54,11 @@ class channel {
         std::weak_ptr<queue> source;
         shared_count in_flight; ///< null after basic.get
     };
-    enum class settlement { acknowledge, discard, requeue, requeue_as_failure };
+    enum class disposition { acknowledge, discard, requeue };
+    struct settlement {
+        disposition action;
+        bool is_failure = false; ///< counts towards the delivery limit
+    };
 
     template <class Method>
     void handle(const Method&) {

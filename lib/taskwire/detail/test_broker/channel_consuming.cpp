@@ -8,7 +8,7 @@ channel::~channel() {
     for (const auto& [tag, consumer] : consumers_)
         consumer.source->consumers.erase(consumer.position);
     for (auto& [tag, delivered] : unsettled_)
-        settle(delivered, settlement::requeue_as_failure);
+        settle(delivered, {.action = disposition::requeue, .is_failure = true});
 }
 
 void channel::handle(const spec::basic::qos& method) {
@@ -57,7 +57,7 @@ subscriber channel::make_subscriber(queue& source, const std::string& tag,
     };
     consumer.deliver = [this, &source, tag, in_flight, no_ack = method.no_ack](queue_entry entry) {
         client_.send(number_, entry.deliver_method(tag, ++last_delivery_tag_),
-                     entry.delivered_properties(), entry.item.body);
+                     source.delivered_properties(entry), entry.item.body);
         if (!no_ack)
             await_settlement(source, std::move(entry), in_flight);
     };
@@ -92,7 +92,7 @@ void channel::handle(const spec::basic::get& method) {
     const spec::basic::get_ok reply{++last_delivery_tag_, entry.is_redelivered, entry.item.exchange,
                                     entry.item.routing_key,
                                     static_cast<std::uint32_t>(source.ready.size())};
-    client_.send(number_, reply, entry.delivered_properties(), entry.item.body);
+    client_.send(number_, reply, source.delivered_properties(entry), entry.item.body);
     if (!method.no_ack)
         await_settlement(source, std::move(entry), nullptr);
 }
@@ -106,17 +106,18 @@ void channel::await_settlement(queue& source, queue_entry entry, const shared_co
 }
 
 void channel::handle(const spec::basic::ack& method) {
-    settle(method.delivery_tag, method.multiple, settlement::acknowledge);
+    settle(method.delivery_tag, method.multiple, {disposition::acknowledge});
 }
 
 void channel::handle(const spec::basic::nack& method) {
     settle(method.delivery_tag, method.multiple,
-           method.requeue ? settlement::requeue : settlement::discard);
+           {method.requeue ? disposition::requeue : disposition::discard});
 }
 
 void channel::handle(const spec::basic::reject& method) {
     settle(method.delivery_tag, false,
-           method.requeue ? settlement::requeue_as_failure : settlement::discard);
+           {.action = method.requeue ? disposition::requeue : disposition::discard,
+            .is_failure = true});
 }
 
 void channel::settle(std::uint64_t tag, bool is_multiple, settlement kind) {
@@ -137,12 +138,14 @@ void channel::settle(unsettled_delivery& delivered, settlement kind) {
     if (!source)
         return;
     --source->unacknowledged;
-    if (kind == settlement::acknowledge)
+    if (kind.is_failure)
+        ++delivered.entry.item.failure_count;
+    if (kind.action == disposition::acknowledge)
         ++source->acknowledged;
-    else if (kind == settlement::discard)
+    else if (kind.action == disposition::discard)
         source->dead_letters.push_back({std::move(delivered.entry.item), "rejected"});
     else
-        source->requeue(std::move(delivered.entry), kind == settlement::requeue_as_failure);
+        source->requeue(std::move(delivered.entry));
 }
 
 } // namespace taskwire::detail::test_broker

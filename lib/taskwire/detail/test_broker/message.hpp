@@ -39,6 +39,8 @@ class message {
     std::string routing_key;
     message_properties properties;
     std::string body;
+    /// Deliveries that ended with basic.reject or with their channel, in all queues so far.
+    std::int64_t failure_count = 0;
 
   private:
     struct death {

@@ -20,12 +20,15 @@ int effective_priority(const queue_settings& settings, std::optional<std::uint8_
 
 } // namespace
 
-message_properties queue_entry::delivered_properties() const {
-    auto properties = item.properties;
-    if (return_count != 0)
-        set_header(properties, "x-acquired-count", return_count);
-    if (failure_count != 0)
-        set_header(properties, "x-delivery-count", failure_count);
+message_properties queue::delivered_properties(const queue_entry& entry) const {
+    auto properties = entry.item.properties;
+    if (!settings.is_quorum() || !entry.is_redelivered)
+        return properties;
+    const auto failures = entry.item.failure_count;
+    set_header(properties, "x-acquired-count",
+               entry.return_count != 0 ? entry.return_count : failures);
+    if (failures != 0)
+        set_header(properties, "x-delivery-count", failures);
     return properties;
 }
 
@@ -35,6 +38,7 @@ bool queue::push(const message& item, broker_time now) {
         return false;
     queue_entry entry{item, effective_priority(settings, item.properties.priority),
                       ++last_sequence_};
+    entry.is_redelivered = item.failure_count != 0;
     for (const auto& time : {settings.message_ttl, item.time_to_live()})
         if (time)
             entry.expires_at = std::min(entry.expires_at, now + *time);
@@ -42,17 +46,16 @@ bool queue::push(const message& item, broker_time now) {
     return true;
 }
 
-void queue::requeue(queue_entry entry, bool is_failure) {
+void queue::requeue(queue_entry entry) {
     entry.is_redelivered = true;
     if (settings.is_quorum()) {
         ++entry.return_count;
-        entry.failure_count += is_failure ? 1 : 0;
         // Returned messages come before all others, in the order of their return.
         entry.priority = quorum_priority_max + 1;
         entry.sequence = ++last_sequence_;
     }
     const auto limit = settings.delivery_limit.value_or(delivery_limit_default);
-    if (limit >= 0 && entry.failure_count > limit)
+    if (settings.is_quorum() && limit >= 0 && entry.item.failure_count > limit)
         dead_letters.push_back({std::move(entry.item), "delivery_limit"});
     else
         ready.insert(std::move(entry));
@@ -90,16 +93,25 @@ void queue::dispatch(broker_time now) {
             consumers, [](const subscriber& consumer) { return consumer.has_room(); });
         if (next != consumers.end() && deadline >= now) { // also with a time to live of zero
             consumers.splice(consumers.end(), consumers, next);
-            next->deliver(pop());
+            next->deliver(pop_for_consumer());
         } else if (deadline <= now) {
             dead_letters.push_back({pop().item, "expired"});
         } else if (settings.overflow != "reject-publish" &&
                    ready.size() > settings.max_length.value_or(SIZE_MAX)) {
             dead_letters.push_back({pop().item, "maxlen"});
         } else {
-            return;
+            break;
         }
     }
+    last_waiting_sequence_ = last_sequence_;
+}
+
+queue_entry queue::pop_for_consumer() {
+    auto entry = pop();
+    // A classic queue marks a dead letter as redelivered only if it had to wait.
+    if (!settings.is_quorum() && entry.sequence > last_waiting_sequence_)
+        entry.is_redelivered = false;
+    return entry;
 }
 
 broker_time queue::next_deadline() const {

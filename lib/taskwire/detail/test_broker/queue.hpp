@@ -2,13 +2,13 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <deque>
 #include <functional>
 #include <list>
 #include <memory>
 #include <set>
 #include <string>
 #include <utility>
-#include <vector>
 
 #include <taskwire/detail/test_broker/message.hpp>
 #include <taskwire/detail/test_broker/queue_settings.hpp>
@@ -22,8 +22,6 @@ struct queue_entry {
     spec::basic::deliver deliver_method(std::string_view consumer_tag, std::uint64_t tag) const {
         return {consumer_tag, tag, is_redelivered, item.exchange, item.routing_key};
     }
-    /// The message's properties, with the headers in which a quorum queue counts returns.
-    message_properties delivered_properties() const;
 
     /// The order of delivery.
     bool operator<(const queue_entry& other) const {
@@ -35,8 +33,7 @@ struct queue_entry {
     std::uint64_t sequence = 0;
     broker_time expires_at = broker_time::max();
     bool is_redelivered = false;
-    std::int64_t return_count = 0;  ///< requeues; counted only by a quorum queue
-    std::int64_t failure_count = 0; ///< requeues other than by basic.nack
+    std::int64_t return_count = 0; ///< requeues in this queue
 };
 
 /// What a queue knows about a consumer.
@@ -64,8 +61,10 @@ class queue : public std::enable_shared_from_this<queue> {
     /// False if the queue is full and rejects the message.
     bool push(const message& item, broker_time now);
     queue_entry pop() { return std::move(ready.extract(ready.begin()).value()); }
-    /// Takes a delivered message back. A failure counts towards the delivery limit.
-    void requeue(queue_entry entry, bool is_failure);
+    /// The properties of a message, with the headers in which a quorum queue counts deliveries.
+    message_properties delivered_properties(const queue_entry& entry) const;
+    /// Takes a delivered message back.
+    void requeue(queue_entry entry);
     void remove_transient_messages();
 
     std::list<subscriber>::iterator subscribe(subscriber consumer);
@@ -83,16 +82,18 @@ class queue : public std::enable_shared_from_this<queue> {
     const queue_settings settings;
     const link* const owner; ///< null unless the queue is exclusive
     std::set<queue_entry> ready;
-    std::list<subscriber> consumers;       ///< the next in turn first
-    std::vector<dead_letter> dead_letters; ///< yet to be routed
+    std::list<subscriber> consumers;      ///< the next in turn first
+    std::deque<dead_letter> dead_letters; ///< yet to be routed
     std::size_t unacknowledged = 0;
     std::size_t acknowledged = 0;
     broker_time last_used;
 
   private:
+    queue_entry pop_for_consumer();
     broker_time expires_at() const;
 
     std::uint64_t last_sequence_ = 0;
+    std::uint64_t last_waiting_sequence_ = 0; ///< later messages have arrived since `dispatch`
     bool had_consumer_ = false;
 };
 

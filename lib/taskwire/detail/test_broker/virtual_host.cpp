@@ -103,14 +103,17 @@ publish_result virtual_host::publish(const message& item) {
 
 void virtual_host::dispatch() {
     remove_queues([&](const queue& candidate) { return candidate.is_abandoned(now_); });
-    for (bool has_changed = true; std::exchange(has_changed, false);) {
-        for (const auto& [name, source] : queues_) {
+    // A queue delivers each dead letter, if it can, before it gets the next one.
+    for (;;) {
+        for (const auto& [name, source] : queues_)
             source->dispatch(now_);
-            for (auto& letter : std::exchange(source->dead_letters, {})) {
-                route_dead_letter(*source, std::move(letter));
-                has_changed = true;
-            }
-        }
+        const auto next = std::ranges::find_if(
+            queues_, [](const auto& entry) { return !entry.second->dead_letters.empty(); });
+        if (next == queues_.end())
+            return;
+        queue& source = *next->second;
+        route_dead_letter(source, std::move(source.dead_letters.front()));
+        source.dead_letters.pop_front();
     }
 }
 
