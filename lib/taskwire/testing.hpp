@@ -80,6 +80,9 @@ class broker {
     void on_missing_feature(std::function<void(const std::string&)> callback);
     /// Accepts queues that are neither durable nor exclusive, as RabbitMQ does before 4.3.
     void permit_transient_queues();
+    /// Removes this argument from all later declarations of queues and exchanges, and from
+    /// basic.consume. Use it for an argument that the broker lacks and the test does not depend on.
+    void ignore_argument(std::string_view name);
 
     /// Declares a durable queue.
     void declare_queue(std::string_view queue, table_view arguments = {});

@@ -88,6 +88,10 @@ void broker::permit_transient_queues() {
     server_->change(checked([](server& state) { state.host.permit_transient_queues(); }));
 }
 
+void broker::ignore_argument(std::string_view name) {
+    server_->change(checked([&](server& state) { state.host.ignore_argument(name); }));
+}
+
 void broker::declare_queue(std::string_view queue, table_view arguments) {
     const spec::queue::declare method{.queue = queue, .durable = true, .arguments = arguments};
     server_->change(checked([&](server& state) { state.host.declare(method, nullptr); }));
@@ -95,7 +99,7 @@ void broker::declare_queue(std::string_view queue, table_view arguments) {
 
 void broker::declare_exchange(std::string_view exchange, std::string_view type) {
     const spec::exchange::declare method{.exchange = exchange, .type = type, .durable = true};
-    server_->change(checked([&](server& state) { state.host.exchanges.declare(method); }));
+    server_->change(checked([&](server& state) { state.host.declare(method); }));
 }
 
 void broker::bind(std::string_view queue, std::string_view exchange, std::string_view routing_key) {

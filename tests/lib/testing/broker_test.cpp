@@ -142,15 +142,15 @@ TEST_CASE("the client and the test both learn the name of a missing feature") {
         client.request(
             spec::queue::declare{.queue = "other", .durable = true, .arguments = arguments});
     };
-    check_missing("'x-max-length-bytes'", [&] { declare({{"x-max-length-bytes", 1}}); });
+    check_missing("'x-delayed-retry-min'", [&] { declare({{"x-delayed-retry-min", 1}}); });
     check_missing("'stream'", [&] { declare({{"x-queue-type", "stream"}}); });
-    check_missing("'headers'",
-                  [&] { client.request(spec::exchange::declare{"events", "headers"}); });
-    check_missing("exchange.bind",
-                  [&] { client.request(spec::exchange::bind{"amq.topic", "amq.direct"}); });
-    check_missing("'x-priority'", [&] {
-        std::ignore = client.open_consumer("jobs", {.arguments = table{{"x-priority", 1}}});
-    });
+    check_missing("'x-random'",
+                  [&] { client.request(spec::exchange::declare{"events", "x-random"}); });
+    const table plugin{{"x-plugin", 1}};
+    const spec::exchange::declare events{.exchange = "a", .type = "topic", .arguments = plugin};
+    check_missing("'x-plugin'", [&] { client.request(events); });
+    check_missing("'x-plugin'",
+                  [&] { std::ignore = client.open_consumer("jobs", {.arguments = plugin}); });
     check_missing("'staging'", [&] {
         options = broker.options();
         options.connect.protocol.virtual_host = "staging";
@@ -162,6 +162,31 @@ TEST_CASE("the client and the test both learn the name of a missing feature") {
           reply_code::not_implemented);
     CHECK_THROWS_WITH(broker.verify(), doctest::Contains("'CC'"));
     CHECK(publisher.publish({}, {}, "").confirmed());
+}
+
+TEST_CASE("a test names arguments to ignore") {
+    testing::broker broker;
+    broker.ignore_argument("x-plugin");
+    const table arguments{{"x-plugin", 1}};
+    broker.fill("jobs", {"a"});
+    broker.declare_queue("jobs", arguments);
+    const blocking::client client{broker.options()};
+    client.request(spec::queue::declare{.queue = "jobs", .durable = true, .arguments = arguments});
+    client.request(
+        spec::exchange::declare{.exchange = "events", .type = "topic", .arguments = arguments});
+    CHECK(take(client.open_consumer("jobs", {.arguments = arguments})).body() == "a");
+    CHECK_THROWS_WITH(broker.declare_queue("jobs", table{arguments}.append("x-other", 1)),
+                      doctest::Contains("'x-other'; see broker.ignore_argument()"));
+}
+
+TEST_CASE("the first connection names the virtual host") {
+    testing::broker broker;
+    broker.fill("jobs", {"a"});
+    auto options = broker.options();
+    options.connect.protocol.virtual_host = "staging";
+    CHECK(take(blocking::client{options}.open_consumer("jobs")).body() == "a");
+    CHECK_THROWS_WITH(std::ignore = blocking::client{options}.open_consumer("typo"),
+                      doctest::Contains("no queue 'typo' in vhost 'staging'"));
 }
 
 TEST_CASE("the callback gets a missing feature only if no call has reported it") {

@@ -15,7 +15,7 @@ void channel::on_method(const spec::any_method& method) {
 }
 
 void channel::handle(const spec::exchange::declare& method) {
-    host_.exchanges.declare(method);
+    host_.declare(method);
     client_.send(number_, spec::exchange::declare_ok{});
 }
 

@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include <taskwire/detail/test_broker/arguments.hpp>
+
 namespace taskwire::detail::test_broker {
 
 channel::~channel() {
@@ -24,9 +26,7 @@ void channel::handle(const spec::basic::consume& method) {
         throw refusal{
             reply_code::precondition_failed,
             label("invalid arg 'x-stream-offset' for queue", find_queue(method.queue).name)};
-    for (const auto& argument : method.arguments)
-        if (argument.name.starts_with("x-"))
-            throw missing_feature{label("the consumer argument", argument.name)};
+    require_all_taken(host_.without_ignored(method.arguments), "consumer");
     const auto tag = method.consumer_tag.empty() ? host_.unique_name("amq.ctag-")
                                                  : std::string{method.consumer_tag};
     if (consumers_.contains(tag))

@@ -144,8 +144,7 @@ void connection::on_connection_method(const spec::any_method& method, method_id 
     } else if (const auto* terms = std::get_if<spec::connection::tune_ok>(&method)) {
         client.frame_max = terms->frame_max;
     } else if (const auto* request = std::get_if<spec::connection::open>(&method)) {
-        if (request->virtual_host != "/")
-            throw missing_feature{label("the virtual host", request->virtual_host)};
+        host_.open(request->virtual_host);
         phase_ = phase::open;
         client.send(0, spec::connection::open_ok{});
     } else if (id == spec::connection::update_secret::id) {

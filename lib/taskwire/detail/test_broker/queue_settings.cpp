@@ -1,10 +1,7 @@
 #include <taskwire/detail/test_broker/queue_settings.hpp>
 
-#include <algorithm>
-#include <initializer_list>
-
+#include <taskwire/detail/test_broker/arguments.hpp>
 #include <taskwire/detail/test_broker/message.hpp>
-#include <taskwire/detail/test_broker/refusal.hpp>
 
 namespace taskwire::detail::test_broker {
 namespace {
@@ -28,45 +25,30 @@ void for_each_argument(Visitor visit) {
     visit("x-quorum-initial-group-size", &queue_settings::group_size);
 }
 
-void require_valid(bool is_valid, std::string_view argument) {
-    if (!is_valid)
-        throw refusal{reply_code::precondition_failed,
-                      label("invalid arg", argument) + " for this queue"};
-}
-
 bool is_valid_time(std::optional<milliseconds> time, milliseconds minimum) {
     return !time || (*time >= minimum && *time <= time_to_live_max);
-}
-
-bool is_among(std::string_view value, std::initializer_list<std::string_view> choices) {
-    return std::ranges::count(choices, value) != 0;
-}
-
-void read_argument(queue_settings& settings, const field& argument) {
-    bool is_known = false;
-    for_each_argument(
-        [&]<class Value>(std::string_view name, std::optional<Value> queue_settings::* member) {
-            if (name != argument.name)
-                return;
-            settings.*member = argument.value.as<Value>();
-            require_valid((settings.*member).has_value(), name);
-            is_known = true;
-        });
-    if (!is_known && argument.name.starts_with("x-")) // RabbitMQ ignores other names
-        throw missing_feature{label("the queue argument", argument.name)};
 }
 
 } // namespace
 
 queue_settings::queue_settings(const spec::queue::declare& method)
     : is_durable(method.durable && !method.exclusive), is_auto_delete(method.auto_delete) {
-    for (const auto& argument : method.arguments)
-        read_argument(*this, argument);
+    const auto entity = label("queue", method.queue);
+    table arguments{method.arguments};
+    for_each_argument(
+        [&]<class Value>(std::string_view name, std::optional<Value> queue_settings::* member) {
+            this->*member = take_argument<Value>(arguments, name, entity);
+        });
+    type = type.value_or("classic");
     if (type != "classic" && !is_quorum())
         throw missing_feature{label("the queue type", type.value_or(""))};
     if (overflow && *overflow != "drop-head" && *overflow != "reject-publish")
         throw missing_feature{label("x-overflow", *overflow)};
+    require_all_taken(arguments, "queue");
 
+    const auto require_valid = [&](bool is_valid, std::string_view name) {
+        require_valid_argument(is_valid, name, entity);
+    };
     require_valid(is_valid_time(message_ttl, milliseconds{0}), "x-message-ttl");
     require_valid(is_valid_time(expires, milliseconds{1}), "x-expires");
     require_valid(!dead_letter_routing_key || dead_letter_exchange, "x-dead-letter-routing-key");

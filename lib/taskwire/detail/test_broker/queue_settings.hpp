@@ -23,7 +23,7 @@ struct queue_settings {
 
     bool is_durable;
     bool is_auto_delete;
-    std::optional<std::string> type = "classic";
+    std::optional<std::string> type;
     std::optional<std::string> overflow;
     std::optional<std::string> dead_letter_exchange;
     std::optional<std::string> dead_letter_routing_key;

@@ -121,7 +121,7 @@ router::exchange& router::find(std::string_view name) {
                       "operation not permitted on the default exchange"};
     if (name == "amq.headers" || name == "amq.match" || name.starts_with("amq.rabbitmq."))
         throw missing_feature{label("the exchange", name)};
-    throw refusal{reply_code::not_found, label("no exchange", name) + " in vhost '/'"};
+    throw refusal{reply_code::not_found, label("no exchange", name) + location};
 }
 
 void router::remove_unused() {

@@ -30,6 +30,8 @@ class router {
     /// The names of the queues for a message; none if the exchange is missing.
     std::set<std::string> route(std::string_view name, std::string_view routing_key) const;
 
+    std::string location = " in vhost '/'"; ///< for error texts
+
   private:
     struct exchange {
         std::string type;

@@ -15,7 +15,29 @@ refusal locked(std::string_view name) {
 
 } // namespace
 
-queue& virtual_host::declare(const spec::queue::declare& method, const link* client) {
+void virtual_host::open(std::string_view name) {
+    if (name_ && name != *name_)
+        throw missing_feature{label("a second virtual host:", name) + label(" after", *name_)};
+    name_ = name;
+    exchanges.location = label(" in vhost", name);
+}
+
+table virtual_host::without_ignored(table_view arguments) const {
+    table rest{arguments};
+    for (const auto& name : ignored_arguments_)
+        rest.erase(name);
+    return rest;
+}
+
+void virtual_host::declare(spec::exchange::declare method) {
+    const auto arguments = without_ignored(method.arguments);
+    method.arguments = arguments;
+    exchanges.declare(method);
+}
+
+queue& virtual_host::declare(spec::queue::declare method, const link* client) {
+    const auto arguments = without_ignored(method.arguments);
+    method.arguments = arguments;
     if (!method.passive) {
         require_unreserved("queue name", method.queue);
         if (!queues_.contains(method.queue))
@@ -52,7 +74,7 @@ queue& virtual_host::add(const std::string& name, const spec::queue::declare& me
 queue& virtual_host::find(std::string_view name) const {
     const auto found = queues_.find(name);
     if (found == queues_.end())
-        throw refusal{reply_code::not_found, label("no queue", name) + " in vhost '/'"};
+        throw refusal{reply_code::not_found, label("no queue", name) + location()};
     return *found->second;
 }
 

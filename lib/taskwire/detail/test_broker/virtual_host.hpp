@@ -5,8 +5,10 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include <taskwire/detail/test_broker/queue.hpp>
 #include <taskwire/detail/test_broker/router.hpp>
@@ -24,8 +26,14 @@ class virtual_host {
 
     explicit virtual_host(broker_time start) : now_(start) {}
 
+    /// The first connection names the virtual host, and later ones must use the same name.
+    void open(std::string_view name);
+    void ignore_argument(std::string_view name) { ignored_arguments_.emplace_back(name); }
+    table without_ignored(table_view arguments) const;
+
     void permit_transient_queues() { permits_transient_queues_ = true; }
-    queue& declare(const spec::queue::declare& method, const link* client);
+    void declare(spec::exchange::declare method);
+    queue& declare(spec::queue::declare method, const link* client);
     /// Adds a queue under any name, also a reserved one.
     queue& add(const std::string& name, const spec::queue::declare& method, const link* client);
     queue& find(std::string_view name) const;
@@ -46,6 +54,9 @@ class virtual_host {
     const queue_map& queues() const { return queues_; }
     broker_time now() const { return now_; }
 
+    /// " in vhost '/'", for error texts.
+    const std::string& location() const { return exchanges.location; }
+
     router exchanges;
 
   private:
@@ -53,6 +64,8 @@ class virtual_host {
     publish_result route(const message& item);
     void route_dead_letter(const queue& source, dead_letter letter);
 
+    std::optional<std::string> name_;
+    std::vector<std::string> ignored_arguments_;
     queue_map queues_;
     broker_time now_;
     std::uint64_t name_count_ = 0;
