@@ -114,6 +114,7 @@ add_library(taskwire_testing STATIC
     taskwire/testing_broker.cpp
     taskwire/testing_delivery.cpp
     taskwire/testing_sweep.cpp
+    taskwire/detail/test_broker/binding.cpp
     taskwire/detail/test_broker/channel.cpp
     taskwire/detail/test_broker/channel_consuming.cpp
     taskwire/detail/test_broker/connection.cpp

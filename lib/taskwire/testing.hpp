@@ -86,10 +86,15 @@ class broker {
 
     /// Declares a durable queue.
     void declare_queue(std::string_view queue, table_view arguments = {});
-    /// Declares a durable exchange of the type "direct", "fanout" or "topic".
-    void declare_exchange(std::string_view exchange, std::string_view type);
+    /// Declares a durable exchange of the type "direct", "fanout", "topic" or "headers".
+    void declare_exchange(std::string_view exchange, std::string_view type,
+                          table_view arguments = {});
     /// Binds a queue to an exchange.
-    void bind(std::string_view queue, std::string_view exchange, std::string_view routing_key = {});
+    void bind(std::string_view queue, std::string_view exchange, std::string_view routing_key = {},
+              table_view arguments = {});
+    /// Routes the matching messages of the exchange `source` to the exchange `destination`.
+    void bind_exchange(std::string_view destination, std::string_view source,
+                       std::string_view routing_key = {}, table_view arguments = {});
     /// Publishes a message. Throws if it is unroutable, or a full queue rejects it.
     void publish(const spec::basic::publish& method, const spec::basic::properties& properties,
                  body_view body);

@@ -97,15 +97,26 @@ void broker::declare_queue(std::string_view queue, table_view arguments) {
     server_->change(checked([&](server& state) { state.host.declare(method, nullptr); }));
 }
 
-void broker::declare_exchange(std::string_view exchange, std::string_view type) {
-    const spec::exchange::declare method{.exchange = exchange, .type = type, .durable = true};
+void broker::declare_exchange(std::string_view exchange, std::string_view type,
+                              table_view arguments) {
+    const spec::exchange::declare method{
+        .exchange = exchange, .type = type, .durable = true, .arguments = arguments};
     server_->change(checked([&](server& state) { state.host.declare(method); }));
 }
 
-void broker::bind(std::string_view queue, std::string_view exchange, std::string_view routing_key) {
+void broker::bind(std::string_view queue, std::string_view exchange, std::string_view routing_key,
+                  table_view arguments) {
     server_->change(checked([&](server& state) {
-        state.host.exchanges.bind(exchange, state.host.find(queue).name, routing_key);
+        const auto target = model::destination::of_queue(state.host.find(queue).name);
+        state.host.exchanges.bind(exchange, {target, routing_key, arguments});
     }));
+}
+
+void broker::bind_exchange(std::string_view destination, std::string_view source,
+                           std::string_view routing_key, table_view arguments) {
+    const model::binding added{model::destination::of_exchange(destination), routing_key,
+                               arguments};
+    server_->change(checked([&](server& state) { state.host.exchanges.bind(source, added); }));
 }
 
 void broker::publish(const spec::basic::publish& method, const spec::basic::properties& properties,

@@ -256,6 +256,28 @@ TEST_CASE("clients on several threads send to each other at once") {
     CHECK(broker.stats("right").ready == 10);
 }
 
+TEST_CASE("a client restores the bindings of a transient exchange after a restart") {
+    testing::broker broker;
+    const table urgent{{"urgent", true}};
+    broker.declare_exchange("entry", "direct", table{{"alternate-exchange", "amq.fanout"}});
+    broker.bind_exchange("amq.topic", "amq.fanout");
+    broker.declare_queue("jobs");
+    broker.bind("jobs", "amq.headers", "", urgent);
+    const blocking::client client{broker.options()};
+    client.request(spec::exchange::declare{"relay", "fanout"});
+    client.request(spec::exchange::bind{"relay", "amq.topic", "#"});
+    client.request(spec::exchange::bind{"amq.headers", "relay"});
+    const auto consumer = client.open_consumer("jobs");
+
+    broker.stop();
+    CHECK_THROWS_AS(broker.publish({"entry"}, {.headers = urgent}, "a"), testing::broker_error);
+    broker.start();
+    broker.wait_for_consumers("jobs");
+    CHECK_THROWS_AS(broker.publish({"entry"}, {}, "b"), testing::broker_error);
+    broker.publish({"entry"}, {.headers = urgent}, "c");
+    CHECK(take(consumer).body() == "c");
+}
+
 TEST_SUITE_END();
 
 } // namespace

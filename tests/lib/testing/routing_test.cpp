@@ -129,6 +129,58 @@ TEST_CASE_FIXTURE(site, "a work queue submits, delays and calls") {
     CHECK(take(worker).body() == "later");
 }
 
+TEST_CASE_FIXTURE(site, "a headers exchange matches all or any arguments of a binding") {
+    const std::vector<table> headers{table{}, table{{"a", std::int8_t{1}}},
+                                     table{{"a", 1}, {"x-b", "two"}},
+                                     table{{"a", "1"}, {"x-b", "two"}}};
+    const std::vector<std::pair<table, texts>> examples{
+        {table{}, {"0", "1", "2", "3"}},
+        {table{{"a", nullptr}}, {"1", "2", "3"}},
+        {table{{"a", 1}, {"x-b", "two"}}, {"1", "2"}},
+        {table{{"a", 1}, {"c", 3}, {"x-match", "all"}}, {}},
+        {table{{"a", 1}, {"c", 3}, {"x-match", "any"}}, {"1", "2"}},
+        {table{{"a", 1}, {"x-b", "two"}, {"x-match", "all-with-x"}}, {"2"}},
+        {table{{"a", 1}, {"x-b", "two"}, {"x-match", "any-with-x"}}, {"1", "2", "3"}},
+    };
+    const auto queue = new_queue();
+    for (const auto& row : examples) {
+        const auto exchange = new_exchange("headers");
+        client.request(spec::queue::bind{queue, exchange, "unused", row.first});
+        for (std::size_t index = 0; index < headers.size(); ++index)
+            REQUIRE(
+                publisher.publish({exchange}, {.headers = headers[index]}, std::to_string(index))
+                    .confirmed());
+        CHECK(drain(queue) == row.second);
+    }
+    CHECK(refusal(spec::queue::bind{queue, "amq.match", "", table{{"x-match", "most"}}}) ==
+          reply_code::precondition_failed);
+}
+
+TEST_CASE_FIXTURE(site, "an alternate exchange gets what no binding matches") {
+    const auto alternate = new_exchange("fanout");
+    const auto exchange = new_exchange("direct", {{"alternate-exchange", alternate}});
+    const texts queues{new_queue(), new_queue()};
+    client.request(spec::queue::bind{queues[0], exchange, "known"});
+    CHECK(publisher.publish({exchange, "other", true}, {}, "").status() == kind::returned);
+    client.request(spec::queue::bind{queues[1], alternate});
+    for (const std::string_view key : {"known", "other"})
+        CHECK(publisher.publish({exchange, key, true}, {}, key).confirmed());
+    CHECK(drain(queues[0]) == texts{"known"});
+    CHECK(drain(queues[1]) == texts{"other"});
+}
+
+TEST_CASE_FIXTURE(site, "a cycle of bound exchanges routes a message to each queue once") {
+    const texts exchanges{new_exchange("fanout"), new_exchange("fanout")};
+    const auto queue = new_queue();
+    client.request(spec::exchange::bind{exchanges[0], exchanges[1]});
+    client.request(spec::exchange::bind{exchanges[1], exchanges[0]});
+    client.request(spec::queue::bind{queue, exchanges[1]});
+    CHECK(publisher.publish({exchanges[0]}, {}, "a").confirmed());
+    CHECK(drain(queue) == texts{"a"});
+    client.request(spec::exchange::unbind{exchanges[1], exchanges[0]});
+    CHECK(publisher.publish({exchanges[0]}, {}, "").code() == reply_code::not_found);
+}
+
 TEST_SUITE_END();
 
 } // namespace

@@ -89,10 +89,13 @@ struct site {
         return declared.back();
     }
 
-    std::string new_exchange(std::string_view type) const {
+    std::string new_exchange(std::string_view type, const table& arguments = {}) const {
         auto name = new_name();
-        client.request(spec::exchange::declare{
-            .exchange = name, .type = type, .durable = true, .auto_delete = true});
+        client.request(spec::exchange::declare{.exchange = name,
+                                               .type = type,
+                                               .durable = true,
+                                               .auto_delete = true,
+                                               .arguments = arguments});
         return name;
     }
 

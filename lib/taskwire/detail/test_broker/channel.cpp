@@ -24,6 +24,18 @@ void channel::handle(const spec::exchange::delete_& method) {
     client_.send(number_, spec::exchange::delete_ok{});
 }
 
+void channel::handle(const spec::exchange::bind& method) {
+    const auto target = destination::of_exchange(method.destination);
+    host_.exchanges.bind(method.source, {target, method.routing_key, method.arguments});
+    client_.send(number_, spec::exchange::bind_ok{});
+}
+
+void channel::handle(const spec::exchange::unbind& method) {
+    const auto target = destination::of_exchange(method.destination);
+    host_.exchanges.unbind(method.source, {target, method.routing_key, method.arguments});
+    client_.send(number_, spec::exchange::unbind_ok{});
+}
+
 void channel::handle(spec::queue::declare method) {
     if (method.passive)
         method.queue = resolve(method.queue);
@@ -36,13 +48,15 @@ void channel::handle(spec::queue::declare method) {
 
 void channel::handle(const spec::queue::bind& method) {
     const auto key = method.queue.empty() ? resolve(method.routing_key) : method.routing_key;
-    host_.exchanges.bind(method.exchange, find_queue(method.queue).name, key);
+    const auto target = destination::of_queue(find_queue(method.queue).name);
+    host_.exchanges.bind(method.exchange, {target, key, method.arguments});
     client_.send(number_, spec::queue::bind_ok{});
 }
 
 void channel::handle(const spec::queue::unbind& method) {
     const auto key = method.queue.empty() ? resolve(method.routing_key) : method.routing_key;
-    host_.exchanges.unbind(method.exchange, resolve(method.queue), key);
+    const auto target = destination::of_queue(resolve(method.queue));
+    host_.exchanges.unbind(method.exchange, {target, key, method.arguments});
     client_.send(number_, spec::queue::unbind_ok{});
 }
 

@@ -68,6 +68,8 @@ class channel {
     // channel.cpp
     void handle(const spec::exchange::declare& method);
     void handle(const spec::exchange::delete_& method);
+    void handle(const spec::exchange::bind& method);
+    void handle(const spec::exchange::unbind& method);
     void handle(spec::queue::declare method);
     void handle(const spec::queue::bind& method);
     void handle(const spec::queue::unbind& method);

@@ -70,9 +70,9 @@ void connection::release() {
 void connection::start() {
     phase_ = phase::handshake;
     table capabilities;
-    for (const auto* name :
-         {"publisher_confirms", "basic.nack", "consumer_cancel_notify", "connection.blocked",
-          "per_consumer_qos", "direct_reply_to", "authentication_failure_close"})
+    for (const auto* name : {"publisher_confirms", "exchange_exchange_bindings", "basic.nack",
+                             "consumer_cancel_notify", "connection.blocked", "per_consumer_qos",
+                             "direct_reply_to", "authentication_failure_close"})
         capabilities.append(name, true);
     // A work queue chooses its arguments by the product and version.
     const table properties{{"product", "taskwire's test double of RabbitMQ"},

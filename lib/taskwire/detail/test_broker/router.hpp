@@ -2,11 +2,13 @@
 
 #include <functional>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
-#include <utility>
+#include <vector>
 
+#include <taskwire/detail/test_broker/binding.hpp>
 #include <taskwire/spec.gen.hpp>
 
 namespace taskwire::detail::test_broker {
@@ -20,15 +22,15 @@ class router {
 
     void declare(const spec::exchange::declare& method);
     void remove(const spec::exchange::delete_& method);
-    void bind(std::string_view name, std::string_view queue, std::string_view key);
-    void unbind(std::string_view name, std::string_view queue, std::string_view key);
-    void unbind_queue(std::string_view queue);
+    void bind(std::string_view source, const binding& added);
+    void unbind(std::string_view source, const binding& removed);
+    void remove_bindings_to(const destination& target);
     void remove_transient();
 
     /// Refuses an exchange that is missing or internal.
     void require_publishable(std::string_view name);
     /// The names of the queues for a message; none if the exchange is missing.
-    std::set<std::string> route(std::string_view name, std::string_view routing_key) const;
+    std::set<std::string> route(const message& item) const;
 
     std::string location = " in vhost '/'"; ///< for error texts
 
@@ -38,11 +40,17 @@ class router {
         bool is_durable = true;
         bool is_auto_delete = false;
         bool is_internal = false;
+        std::optional<std::string> alternate{};
         bool was_bound = false;
-        std::set<std::pair<std::string, std::string>> bindings{}; ///< queue and binding key
+        std::vector<binding> bindings{};
+
+        /// Those of the matching bindings, or else the alternate exchange.
+        std::vector<destination> destinations(const message& item) const;
     };
 
     exchange& find(std::string_view name);
+    void remove_exchange(std::string_view name);
+    void remove_exchanges(bool (*condition)(const exchange&));
     void remove_unused();
 
     std::map<std::string, exchange, std::less<>> exchanges_; ///< without the default exchange

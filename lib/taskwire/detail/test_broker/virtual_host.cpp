@@ -105,7 +105,7 @@ void virtual_host::remove_queues(const std::function<bool(const queue&)>& condit
         if (!condition(*entry.second))
             return false;
         entry.second->cancel_consumers();
-        exchanges.unbind_queue(entry.first);
+        exchanges.remove_bindings_to(destination::of_queue(entry.first));
         return true;
     });
 }
@@ -156,7 +156,7 @@ std::string virtual_host::unique_name(std::string_view prefix) {
 
 publish_result virtual_host::route(const message& item) {
     auto result = publish_result::unroutable;
-    for (const auto& name : exchanges.route(item.exchange, item.routing_key)) {
+    for (const auto& name : exchanges.route(item)) {
         if (!queues_.contains(name) || item.would_cycle(name))
             continue;
         if (!find(name).push(item, now_))
