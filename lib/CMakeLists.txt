@@ -118,6 +118,7 @@ add_library(taskwire_testing STATIC
     taskwire/detail/test_broker/channel.cpp
     taskwire/detail/test_broker/channel_consuming.cpp
     taskwire/detail/test_broker/connection.cpp
+    taskwire/detail/test_broker/consumer_set.cpp
     taskwire/detail/test_broker/failing_exit.cpp
     taskwire/detail/test_broker/fault_plan.cpp
     taskwire/detail/test_broker/link.cpp

@@ -231,7 +231,7 @@ void broker::drop_connections() {
 }
 
 void broker::cancel_consumers(std::string_view queue) {
-    server_->change(checked([&](server& state) { state.host.find(queue).cancel_consumers(); }));
+    server_->change(checked([&](server& state) { state.host.find(queue).consumers.cancel_all(); }));
 }
 
 void broker::stop() {

@@ -99,6 +99,39 @@ TEST_CASE_FIXTURE(site, "heartbeats keep an idle connection open") {
     CHECK_FALSE(blocking::client{options}.open_consumer(new_queue()).next_within(2500ms));
 }
 
+TEST_CASE_FIXTURE(site, "a consumer of a lower priority gets what the others have no room for") {
+    const auto queue = new_queue();
+    const auto low = client.open_consumer(queue, {.arguments = table{{"x-priority", -1}}});
+    const auto high = client.open_consumer(queue, {.prefetch_count = 2});
+    fill(queue, {"a", "b", "c"});
+    CHECK(take(high).body() == "a");
+    CHECK(take(high).body() == "b");
+    CHECK(take(low).body() == "c");
+}
+
+TEST_CASE_FIXTURE(site, "a standby takes over when the single active consumer ends") {
+    for (const std::string_view type : {"classic", "quorum"}) {
+        const auto queue = new_queue({{"x-queue-type", type}, {"x-single-active-consumer", true}});
+        const auto active = client.open_consumer(queue);
+        fill(queue, {"a", "b"});
+        CHECK(take(active).body() == "a");
+        const auto standby = client.open_consumer(queue);
+        active.close();
+        CHECK(take(standby).body() == "a");
+    }
+}
+
+TEST_CASE_FIXTURE(site, "since RabbitMQ 4.3, only quorum queues take x-consumer-timeout") {
+    if (!broker.is_at_least_4_3())
+        return;
+    const table timeout{{"x-consumer-timeout", 1h}};
+    const auto quorum = new_queue(table{timeout}.append("x-queue-type", "quorum"));
+    client.open_consumer(quorum, {.arguments = timeout}).close();
+    CHECK(thrown_by([&] { return new_queue(timeout); }).code() == reply_code::precondition_failed);
+    const auto consume = [&] { return client.open_consumer(new_queue(), {.arguments = timeout}); };
+    CHECK(thrown_by(consume).code() == reply_code::precondition_failed);
+}
+
 TEST_SUITE_END();
 
 } // namespace

@@ -3,7 +3,6 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
-#include <list>
 #include <map>
 #include <memory>
 #include <optional>
@@ -44,15 +43,12 @@ class channel {
     /// A queue cancels its consumers before it is deleted, so `source` stays valid.
     struct subscription {
         queue* source;
-        std::list<subscriber>::iterator position;
+        std::shared_ptr<subscriber> consumer;
     };
-    /// Counts a consumer's unacknowledged deliveries. It is shared, because they can outlive the
-    /// consumer.
-    using shared_count = std::shared_ptr<std::size_t>;
     struct unsettled_delivery {
         queue_entry entry;
         std::weak_ptr<queue> source;
-        shared_count in_flight; ///< null after basic.get
+        std::shared_ptr<subscriber> consumer; ///< null after basic.get
     };
     enum class disposition { acknowledge, discard, requeue };
     struct settlement {
@@ -95,7 +91,7 @@ class channel {
     queue& add_reply_queue(const spec::basic::consume& method);
     subscriber make_subscriber(queue& source, const std::string& tag,
                                const spec::basic::consume& method);
-    void await_settlement(queue& source, queue_entry entry, const shared_count& in_flight);
+    void await_settlement(queue& source, queue_entry entry, std::shared_ptr<subscriber> consumer);
     void settle(std::uint64_t tag, bool is_multiple, settlement kind);
     static void settle(unsettled_delivery& delivered, settlement kind);
 

@@ -5,10 +5,25 @@
 #include <taskwire/detail/test_broker/arguments.hpp>
 
 namespace taskwire::detail::test_broker {
+namespace {
+
+/// Checks all arguments of basic.consume, and returns x-priority.
+std::int64_t read_consumer_priority(table arguments, const queue& source) {
+    const auto entity = label("queue", source.name);
+    // A recovering client probes for a stream with this argument.
+    require_valid_argument(!arguments.find("x-stream-offset"), "x-stream-offset", entity);
+    const auto timeout = take_argument<std::uint64_t>(arguments, "x-consumer-timeout", entity);
+    require_valid_argument(!timeout || source.settings.is_quorum(), "x-consumer-timeout", entity);
+    const auto priority = take_argument<std::int64_t>(arguments, "x-priority", entity);
+    require_all_taken(arguments, "consumer");
+    return priority.value_or(0);
+}
+
+} // namespace
 
 channel::~channel() {
-    for (const auto& [tag, consumer] : consumers_)
-        consumer.source->consumers.erase(consumer.position);
+    for (const auto& [tag, entry] : consumers_)
+        entry.source->consumers.remove(*entry.consumer);
     for (auto& [tag, delivered] : unsettled_)
         settle(delivered, {.action = disposition::requeue, .is_failure = true});
 }
@@ -21,20 +36,20 @@ void channel::handle(const spec::basic::qos& method) {
 }
 
 void channel::handle(const spec::basic::consume& method) {
-    if (method.arguments.find(
-            "x-stream-offset")) // a recovering client probes for a stream this way
-        throw refusal{
-            reply_code::precondition_failed,
-            label("invalid arg 'x-stream-offset' for queue", find_queue(method.queue).name)};
-    require_all_taken(host_.without_ignored(method.arguments), "consumer");
     const auto tag = method.consumer_tag.empty() ? host_.unique_name("amq.ctag-")
                                                  : std::string{method.consumer_tag};
     if (consumers_.contains(tag))
         throw refusal{reply_code::not_allowed, label("attempt to reuse consumer tag", tag)};
     queue& source =
         method.queue == direct_reply_to ? add_reply_queue(method) : find_queue(method.queue);
-    const auto position = source.subscribe(make_subscriber(source, tag, method));
-    consumers_.emplace(tag, subscription{&source, position});
+    const auto consumer = std::make_shared<subscriber>(make_subscriber(source, tag, method));
+    if (method.exclusive && source.settings.is_quorum())
+        throw missing_feature{"exclusive consumers of quorum queues"};
+    if (!source.consumers.admits(*consumer))
+        throw refusal{reply_code::access_refused,
+                      label("queue", source.name) + host_.location() + " in exclusive use"};
+    source.subscribe(consumer);
+    consumers_.emplace(tag, subscription{&source, consumer});
     client_.send(number_, spec::basic::consume_ok{tag});
 }
 
@@ -49,17 +64,18 @@ queue& channel::add_reply_queue(const spec::basic::consume& method) {
 
 subscriber channel::make_subscriber(queue& source, const std::string& tag,
                                     const spec::basic::consume& method) {
-    const auto in_flight = std::make_shared<std::size_t>(0);
     subscriber consumer;
     consumer.is_exclusive = method.exclusive;
-    consumer.has_room = [this, in_flight, limit = prefetch_count_] {
-        return client_.is_up() && (limit == 0 || *in_flight < limit);
-    };
-    consumer.deliver = [this, &source, tag, in_flight, no_ack = method.no_ack](queue_entry entry) {
+    consumer.client = &client_;
+    if (method.queue != direct_reply_to)
+        consumer.priority = read_consumer_priority(host_.without_ignored(method.arguments), source);
+    if (prefetch_count_ != 0)
+        consumer.prefetch = prefetch_count_;
+    consumer.deliver = [this, &source, tag, no_ack = method.no_ack](queue_entry entry) {
         client_.send(number_, entry.deliver_method(tag, ++last_delivery_tag_),
                      source.delivered_properties(entry), entry.item.body);
         if (!no_ack)
-            await_settlement(source, std::move(entry), in_flight);
+            await_settlement(source, std::move(entry), consumers_.at(tag).consumer);
     };
     consumer.on_cancelled = [this, tag] {
         consumers_.erase(tag);
@@ -79,12 +95,16 @@ void channel::cancel(std::string_view consumer_tag) {
     const auto found = consumers_.find(consumer_tag);
     if (found == consumers_.end())
         return;
-    found->second.source->consumers.erase(found->second.position);
+    found->second.source->consumers.remove(*found->second.consumer);
     consumers_.erase(found);
 }
 
 void channel::handle(const spec::basic::get& method) {
     queue& source = find_queue(method.queue);
+    if (source.settings.is_quorum() && source.settings.is_single_active())
+        throw refusal{reply_code::resource_locked, "basic.get cannot read " +
+                                                       label("quorum queue", source.name) +
+                                                       ", which has a single active consumer"};
     source.last_used = host_.now();
     if (source.ready.empty())
         return client_.send(number_, spec::basic::get_empty{});
@@ -97,12 +117,14 @@ void channel::handle(const spec::basic::get& method) {
         await_settlement(source, std::move(entry), nullptr);
 }
 
-void channel::await_settlement(queue& source, queue_entry entry, const shared_count& in_flight) {
+void channel::await_settlement(queue& source, queue_entry entry,
+                               std::shared_ptr<subscriber> consumer) {
     ++source.unacknowledged;
-    if (in_flight)
-        ++*in_flight;
-    unsettled_.emplace(last_delivery_tag_,
-                       unsettled_delivery{std::move(entry), source.weak_from_this(), in_flight});
+    if (consumer)
+        ++consumer->unacknowledged;
+    unsettled_.emplace(
+        last_delivery_tag_,
+        unsettled_delivery{std::move(entry), source.weak_from_this(), std::move(consumer)});
 }
 
 void channel::handle(const spec::basic::ack& method) {
@@ -132,8 +154,8 @@ void channel::settle(std::uint64_t tag, bool is_multiple, settlement kind) {
 }
 
 void channel::settle(unsettled_delivery& delivered, settlement kind) {
-    if (delivered.in_flight)
-        --*delivered.in_flight;
+    if (delivered.consumer)
+        --delivered.consumer->unacknowledged;
     const auto source = delivered.source.lock();
     if (!source)
         return;

@@ -2,8 +2,6 @@
 
 #include <algorithm>
 
-#include <taskwire/detail/test_broker/refusal.hpp>
-
 namespace taskwire::detail::test_broker {
 namespace {
 
@@ -69,30 +67,19 @@ void queue::remove_transient_messages() {
     });
 }
 
-std::list<subscriber>::iterator queue::subscribe(subscriber consumer) {
-    if (consumer.is_exclusive && settings.is_quorum())
-        throw missing_feature{"exclusive consumers of quorum queues"};
-    if (!consumers.empty() && (consumer.is_exclusive || consumers.front().is_exclusive))
-        throw refusal{reply_code::access_refused,
-                      label("queue", name) + " in vhost '/' in exclusive use"};
+void queue::subscribe(std::shared_ptr<subscriber> consumer) {
     had_consumer_ = true;
-    return consumers.insert(consumers.end(), std::move(consumer));
-}
-
-void queue::cancel_consumers() {
-    for (const auto& consumer : std::exchange(consumers, {}))
-        consumer.on_cancelled();
+    consumers.add(std::move(consumer));
 }
 
 void queue::dispatch(broker_time now) {
     if (!consumers.empty())
         last_used = now;
+    consumers.update();
     while (!ready.empty()) {
         const auto deadline = ready.begin()->expires_at;
-        const auto next = std::ranges::find_if(
-            consumers, [](const subscriber& consumer) { return consumer.has_room(); });
-        if (next != consumers.end() && deadline >= now) { // also with a time to live of zero
-            consumers.splice(consumers.end(), consumers, next);
+        // A consumer that has room also gets a message with a time to live of zero.
+        if (const auto* next = deadline >= now ? consumers.take_turn() : nullptr) {
             next->deliver(pop_for_consumer());
         } else if (deadline <= now) {
             dead_letters.push_back({pop().item, "expired"});

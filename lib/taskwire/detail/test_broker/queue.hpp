@@ -3,13 +3,12 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
-#include <functional>
-#include <list>
 #include <memory>
 #include <set>
 #include <string>
 #include <utility>
 
+#include <taskwire/detail/test_broker/consumer_set.hpp>
 #include <taskwire/detail/test_broker/message.hpp>
 #include <taskwire/detail/test_broker/queue_settings.hpp>
 
@@ -36,14 +35,6 @@ struct queue_entry {
     std::int64_t return_count = 0; ///< requeues in this queue
 };
 
-/// What a queue knows about a consumer.
-struct subscriber {
-    std::function<bool()> has_room;
-    std::function<void(queue_entry)> deliver;
-    std::function<void()> on_cancelled;
-    bool is_exclusive = false;
-};
-
 /// A message that has left its queue without an acknowledgement.
 struct dead_letter {
     message item;
@@ -67,8 +58,7 @@ class queue : public std::enable_shared_from_this<queue> {
     void requeue(queue_entry entry);
     void remove_transient_messages();
 
-    std::list<subscriber>::iterator subscribe(subscriber consumer);
-    void cancel_consumers();
+    void subscribe(std::shared_ptr<subscriber> consumer);
 
     /// Delivers what the consumers have room for, and moves expired and surplus messages to
     /// `dead_letters`.
@@ -82,7 +72,7 @@ class queue : public std::enable_shared_from_this<queue> {
     const queue_settings settings;
     const link* const owner; ///< null unless the queue is exclusive
     std::set<queue_entry> ready;
-    std::list<subscriber> consumers;      ///< the next in turn first
+    consumer_set consumers{settings};
     std::deque<dead_letter> dead_letters; ///< yet to be routed
     std::size_t unacknowledged = 0;
     std::size_t acknowledged = 0;

@@ -17,6 +17,8 @@ void for_each_argument(Visitor visit) {
     visit("x-max-length", &queue_settings::max_length);
     visit("x-max-priority", &queue_settings::max_priority);
     visit("x-delivery-limit", &queue_settings::delivery_limit);
+    visit("x-single-active-consumer", &queue_settings::single_active_consumer);
+    visit("x-consumer-timeout", &queue_settings::consumer_timeout_ms);
     visit("x-consumer-disconnected-timeout", &queue_settings::disconnected_timeout);
     visit("x-dead-letter-strategy", &queue_settings::dead_letter_strategy);
     visit("x-queue-leader-locator", &queue_settings::leader_locator);
@@ -65,6 +67,7 @@ queue_settings::queue_settings(const spec::queue::declare& method)
     require_valid(!mode || (!is_quorum() && is_among(*mode, {"default", "lazy"})), "x-queue-mode");
     require_valid(!version || (!is_quorum() && version == 2), "x-queue-version");
     require_valid(!group_size || is_quorum(), "x-quorum-initial-group-size");
+    require_valid(!consumer_timeout_ms || is_quorum(), "x-consumer-timeout");
     require_valid(!disconnected_timeout || is_quorum(), "x-consumer-disconnected-timeout");
     if (is_quorum() && (!is_durable || is_auto_delete || method.queue.empty()))
         throw refusal{reply_code::precondition_failed,

@@ -20,6 +20,7 @@ struct queue_settings {
     void require_same(const spec::queue::declare& method) const;
 
     bool is_quorum() const { return type == "quorum"; }
+    bool is_single_active() const { return single_active_consumer.value_or(false); }
 
     bool is_durable;
     bool is_auto_delete;
@@ -32,8 +33,10 @@ struct queue_settings {
     std::optional<std::size_t> max_length;
     std::optional<std::uint8_t> max_priority;
     std::optional<std::int64_t> delivery_limit;
+    std::optional<bool> single_active_consumer;
 
-    // These concern only storage and clusters, so they are checked but have no effect.
+    // These concern storage, clusters and timeouts, so they are checked but have no effect.
+    std::optional<std::uint64_t> consumer_timeout_ms;
     std::optional<std::chrono::milliseconds> disconnected_timeout;
     std::optional<std::string> dead_letter_strategy;
     std::optional<std::string> leader_locator;

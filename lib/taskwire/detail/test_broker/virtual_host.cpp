@@ -104,7 +104,7 @@ void virtual_host::remove_queues(const std::function<bool(const queue&)>& condit
     std::erase_if(queues_, [&](const auto& entry) {
         if (!condition(*entry.second))
             return false;
-        entry.second->cancel_consumers();
+        entry.second->consumers.cancel_all();
         exchanges.remove_bindings_to(destination::of_queue(entry.first));
         return true;
     });
