@@ -33,8 +33,9 @@ auto checked(Action action) {
 std::string describe_queues(const server& state) {
     std::string text;
     for (const auto& [name, queue] : state.host.queues())
-        text += "\n  " + model::label("queue", name) + ": " + std::to_string(queue->ready.size()) +
-                " ready, " + std::to_string(queue->unacknowledged) + " unacknowledged, " +
+        text += "\n  " + model::label("queue", name) + ": " +
+                std::to_string(queue->ready().size()) + " ready, " +
+                std::to_string(queue->unacknowledged) + " unacknowledged, " +
                 std::to_string(queue->consumers.size()) + " consumers";
     return text.empty() ? "\n  there are no queues" : text;
 }
@@ -125,7 +126,7 @@ void broker::publish(const spec::basic::publish& method, const spec::basic::prop
         if (measured.fault != errc{})
             throw broker_error{proto::fault_text(spec::basic::publish::name, measured)};
     model::message item{method};
-    item.properties = message_properties{properties};
+    item.set_properties(properties);
     item.body = std::string_view{body};
     auto result = model::publish_result::accepted;
     server_->change(checked([&](server& state) { result = state.host.publish(item); }));
@@ -156,7 +157,7 @@ bool broker::has_queue(std::string_view queue) const {
 queue_stats broker::stats(std::string_view queue) const {
     return server_->inspect(checked([&](server& state) {
         const auto& found = state.host.find(queue);
-        return queue_stats{found.ready.size(), found.unacknowledged, found.acknowledged,
+        return queue_stats{found.ready().size(), found.unacknowledged, found.acknowledged,
                            found.consumers.size()};
     }));
 }
@@ -170,7 +171,7 @@ std::vector<delivery> broker::messages(std::string_view queue) const {
     return server_->inspect(checked([&](server& state) {
         std::vector<delivery> copies;
         const auto& source = state.host.find(queue);
-        for (const auto& entry : source.ready)
+        for (const auto& entry : source.ready())
             copies.push_back(make_delivery(entry.deliver_method({}, 0),
                                            source.delivered_properties(entry), entry.item.body));
         return copies;

@@ -207,6 +207,19 @@ TEST_CASE_FIXTURE(site, "since RabbitMQ 4.3, a dead letter keeps its delivery co
     CHECK(latest_death(poison).get<std::string>("reason") == "delivery_limit");
 }
 
+TEST_CASE_FIXTURE(site, "x-max-length-bytes limits the ready bodies of a classic queue") {
+    const auto ring = new_queue({{"x-max-length-bytes", 4}});
+    fill(ring, {"a", "b", "c", "ddd"});
+    CHECK(drain(ring) == texts{"c", "ddd"});
+
+    const auto strict = new_queue({{"x-max-length-bytes", 4}, {"x-overflow", "reject-publish"}});
+    fill(strict, {"aaa"});
+    CHECK(publisher.publish({.routing_key = strict}, {}, "bb").status() == kind::nacked);
+    fill(strict, {"c"});
+    client.request(spec::queue::purge{strict});
+    fill(strict, {"dddd"});
+}
+
 TEST_SUITE_END();
 
 } // namespace

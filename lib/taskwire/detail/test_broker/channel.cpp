@@ -41,7 +41,7 @@ void channel::handle(spec::queue::declare method) {
         method.queue = resolve(method.queue);
     const queue& declared = host_.declare(method, &client_);
     last_queue_ = declared.name;
-    const auto message_count = static_cast<std::uint32_t>(declared.ready.size());
+    const auto message_count = static_cast<std::uint32_t>(declared.ready().size());
     const auto consumer_count = static_cast<std::uint32_t>(declared.consumers.size());
     client_.send(number_, spec::queue::declare_ok{declared.name, message_count, consumer_count});
 }
@@ -61,7 +61,7 @@ void channel::handle(const spec::queue::unbind& method) {
 }
 
 void channel::handle(const spec::queue::purge& method) {
-    const auto count = std::exchange(find_queue(method.queue).ready, {}).size();
+    const auto count = find_queue(method.queue).purge();
     client_.send(number_, spec::queue::purge_ok{static_cast<std::uint32_t>(count)});
 }
 
@@ -93,7 +93,7 @@ void channel::on_content(const frame& part) {
         spec::basic::properties properties;
         if (!wire::decode_properties(input, properties))
             throw missing_feature{"headers that nest deeper than the default table_depth_max"};
-        item.properties = message_properties{properties};
+        item.set_properties(properties);
         body_size = header.body_size;
     }
     if (body_size > body_size_max)

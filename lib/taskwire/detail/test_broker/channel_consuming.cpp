@@ -106,12 +106,12 @@ void channel::handle(const spec::basic::get& method) {
                                                        label("quorum queue", source.name) +
                                                        ", which has a single active consumer"};
     source.last_used = host_.now();
-    if (source.ready.empty())
+    if (source.ready().empty())
         return client_.send(number_, spec::basic::get_empty{});
     auto entry = source.pop();
     const spec::basic::get_ok reply{++last_delivery_tag_, entry.is_redelivered, entry.item.exchange,
                                     entry.item.routing_key,
-                                    static_cast<std::uint32_t>(source.ready.size())};
+                                    static_cast<std::uint32_t>(source.ready().size())};
     client_.send(number_, reply, source.delivered_properties(entry), entry.item.body);
     if (!method.no_ack)
         await_settlement(source, std::move(entry), nullptr);

@@ -1,5 +1,7 @@
 #include <taskwire/detail/test_broker/link.hpp>
 
+#include <taskwire/detail/test_broker/message.hpp>
+
 namespace taskwire::detail::test_broker {
 namespace {
 
@@ -49,9 +51,8 @@ std::size_t link::read(std::span<char> buffer) {
 
 std::string link::content_frames(std::uint16_t channel, const spec::basic::properties& properties,
                                  std::string_view body) const {
-    constexpr std::size_t flags_size = 2;
-    std::string header(content_header_fixed_size + flags_size + wire::measure(properties).size,
-                       '\0');
+    std::string header(
+        content_header_fixed_size + property_flags_size + wire::measure(properties).size, '\0');
     char* cursor = wire::store(header.data(), spec::basic::deliver::id.class_id);
     cursor = wire::store(cursor, std::uint16_t{0}); // the weight
     cursor = wire::store(cursor, std::uint64_t{body.size()});

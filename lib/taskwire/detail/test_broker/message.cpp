@@ -7,6 +7,11 @@
 
 namespace taskwire::detail::test_broker {
 
+void message::set_properties(const spec::basic::properties& published) {
+    properties = message_properties{published};
+    properties_size = property_flags_size + wire::measure(published).size;
+}
+
 void message::validate() const {
     for (const std::string_view header : {"CC", "BCC"})
         if (properties.headers.find(header))

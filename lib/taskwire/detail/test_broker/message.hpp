@@ -19,12 +19,15 @@ using broker_time = std::chrono::sys_time<milliseconds>;
 /// RabbitMQ's limit.
 inline constexpr milliseconds time_to_live_max = std::chrono::days{3'650};
 
+inline constexpr std::size_t property_flags_size = 2;
+
 /// A published message, with the history of its dead-lettering.
 class message {
   public:
     explicit message(const spec::basic::publish& method)
         : exchange(method.exchange), routing_key(method.routing_key) {}
 
+    void set_properties(const spec::basic::properties& published);
     /// Refuses properties that are invalid or not implemented.
     void validate() const;
     /// The value of the property `expiration`.
@@ -39,6 +42,7 @@ class message {
     std::string routing_key;
     message_properties properties;
     std::string body;
+    std::size_t properties_size = 0; ///< in bytes on the wire, as they were published
     /// Deliveries that ended with basic.reject or with their channel, in all queues so far.
     std::int64_t failure_count = 0;
 

@@ -31,8 +31,8 @@ message_properties queue::delivered_properties(const queue_entry& entry) const {
 }
 
 bool queue::push(const message& item, broker_time now) {
-    if (settings.overflow == "reject-publish" &&
-        ready.size() >= settings.max_length.value_or(SIZE_MAX))
+    if (settings.rejects_publishes() &&
+        exceeds_limits(ready_.size() + 1, ready_bytes_ + size_of(item)))
         return false;
     queue_entry entry{item, effective_priority(settings, item.properties.priority),
                       ++last_sequence_};
@@ -40,11 +40,22 @@ bool queue::push(const message& item, broker_time now) {
     for (const auto& time : {settings.message_ttl, item.time_to_live()})
         if (time)
             entry.expires_at = std::min(entry.expires_at, now + *time);
-    ready.insert(std::move(entry));
+    insert(std::move(entry));
     return true;
 }
 
+queue_entry queue::pop() {
+    ready_bytes_ -= size_of(ready_.begin()->item);
+    return std::move(ready_.extract(ready_.begin()).value());
+}
+
+std::size_t queue::purge() {
+    ready_bytes_ = 0;
+    return std::exchange(ready_, {}).size();
+}
+
 void queue::requeue(queue_entry entry) {
+    has_requeued_ = true;
     entry.is_redelivered = true;
     if (settings.is_quorum()) {
         ++entry.return_count;
@@ -56,15 +67,16 @@ void queue::requeue(queue_entry entry) {
     if (settings.is_quorum() && limit >= 0 && entry.item.failure_count > limit)
         dead_letters.push_back({std::move(entry.item), "delivery_limit"});
     else
-        ready.insert(std::move(entry));
+        insert(std::move(entry));
 }
 
 void queue::remove_transient_messages() {
     if (settings.is_quorum()) // it stores every message
         return;
-    std::erase_if(ready, [](const queue_entry& entry) {
-        return entry.item.properties.delivery_mode != delivery_mode::persistent;
-    });
+    ready_bytes_ = 0;
+    for (const auto& entry : std::exchange(ready_, {}))
+        if (entry.item.properties.delivery_mode == delivery_mode::persistent)
+            insert(entry);
 }
 
 void queue::subscribe(std::shared_ptr<subscriber> consumer) {
@@ -76,21 +88,42 @@ void queue::dispatch(broker_time now) {
     if (!consumers.empty())
         last_used = now;
     consumers.update();
-    while (!ready.empty()) {
-        const auto deadline = ready.begin()->expires_at;
-        // A consumer that has room also gets a message with a time to live of zero.
-        if (const auto* next = deadline >= now ? consumers.take_turn() : nullptr) {
-            next->deliver(pop_for_consumer());
-        } else if (deadline <= now) {
-            dead_letters.push_back({pop().item, "expired"});
-        } else if (settings.overflow != "reject-publish" &&
-                   ready.size() > settings.max_length.value_or(SIZE_MAX)) {
-            dead_letters.push_back({pop().item, "maxlen"});
-        } else {
-            break;
+    // A classic queue applies its limits to requeued messages before it delivers them again.
+    if (std::exchange(has_requeued_, false) && !settings.is_quorum())
+        while (drop_head()) {
         }
+    while (!ready_.empty()) {
+        const auto deadline = ready_.begin()->expires_at;
+        // A consumer that has room also gets a message with a time to live of zero.
+        if (const auto* next = deadline >= now ? consumers.take_turn() : nullptr)
+            next->deliver(pop_for_consumer());
+        else if (deadline <= now)
+            dead_letters.push_back({pop().item, "expired"});
+        else if (!drop_head())
+            break;
     }
     last_waiting_sequence_ = last_sequence_;
+}
+
+void queue::insert(queue_entry entry) {
+    ready_bytes_ += size_of(entry.item);
+    ready_.insert(std::move(entry));
+}
+
+std::size_t queue::size_of(const message& item) const {
+    return item.body.size() + (settings.is_quorum() ? item.properties_size : 0);
+}
+
+bool queue::exceeds_limits(std::size_t count, std::uint64_t bytes) const {
+    return count > settings.max_length.value_or(SIZE_MAX) ||
+           bytes > settings.max_length_bytes.value_or(UINT64_MAX);
+}
+
+bool queue::drop_head() {
+    if (settings.rejects_publishes() || !exceeds_limits(ready_.size(), ready_bytes_))
+        return false;
+    dead_letters.push_back({pop().item, "maxlen"});
+    return true;
 }
 
 queue_entry queue::pop_for_consumer() {
@@ -102,7 +135,7 @@ queue_entry queue::pop_for_consumer() {
 }
 
 broker_time queue::next_deadline() const {
-    return ready.empty() ? expires_at() : std::min(expires_at(), ready.begin()->expires_at);
+    return ready_.empty() ? expires_at() : std::min(expires_at(), ready_.begin()->expires_at);
 }
 
 bool queue::is_abandoned(broker_time now) const {

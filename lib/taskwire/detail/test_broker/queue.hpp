@@ -51,7 +51,10 @@ class queue : public std::enable_shared_from_this<queue> {
 
     /// False if the queue is full and rejects the message.
     bool push(const message& item, broker_time now);
-    queue_entry pop() { return std::move(ready.extract(ready.begin()).value()); }
+    queue_entry pop();
+    /// Removes the ready messages, and returns their number.
+    std::size_t purge();
+    const std::set<queue_entry>& ready() const { return ready_; }
     /// The properties of a message, with the headers in which a quorum queue counts deliveries.
     message_properties delivered_properties(const queue_entry& entry) const;
     /// Takes a delivered message back.
@@ -71,7 +74,6 @@ class queue : public std::enable_shared_from_this<queue> {
     const std::string name;
     const queue_settings settings;
     const link* const owner; ///< null unless the queue is exclusive
-    std::set<queue_entry> ready;
     consumer_set consumers{settings};
     std::deque<dead_letter> dead_letters; ///< yet to be routed
     std::size_t unacknowledged = 0;
@@ -79,9 +81,18 @@ class queue : public std::enable_shared_from_this<queue> {
     broker_time last_used;
 
   private:
+    void insert(queue_entry entry);
+    /// What a message counts towards x-max-length-bytes.
+    std::size_t size_of(const message& item) const;
+    bool exceeds_limits(std::size_t count, std::uint64_t bytes) const;
+    /// Dead-letters the first message if the queue is too long. False if it has dropped nothing.
+    bool drop_head();
     queue_entry pop_for_consumer();
     broker_time expires_at() const;
 
+    std::set<queue_entry> ready_;
+    std::uint64_t ready_bytes_ = 0;
+    bool has_requeued_ = false; ///< since `dispatch`
     std::uint64_t last_sequence_ = 0;
     std::uint64_t last_waiting_sequence_ = 0; ///< later messages have arrived since `dispatch`
     bool had_consumer_ = false;

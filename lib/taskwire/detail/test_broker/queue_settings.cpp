@@ -15,6 +15,7 @@ void for_each_argument(Visitor visit) {
     visit("x-message-ttl", &queue_settings::message_ttl);
     visit("x-expires", &queue_settings::expires);
     visit("x-max-length", &queue_settings::max_length);
+    visit("x-max-length-bytes", &queue_settings::max_length_bytes);
     visit("x-max-priority", &queue_settings::max_priority);
     visit("x-delivery-limit", &queue_settings::delivery_limit);
     visit("x-single-active-consumer", &queue_settings::single_active_consumer);

@@ -20,6 +20,7 @@ struct queue_settings {
     void require_same(const spec::queue::declare& method) const;
 
     bool is_quorum() const { return type == "quorum"; }
+    bool rejects_publishes() const { return overflow == "reject-publish"; }
     bool is_single_active() const { return single_active_consumer.value_or(false); }
 
     bool is_durable;
@@ -31,6 +32,7 @@ struct queue_settings {
     std::optional<std::chrono::milliseconds> message_ttl;
     std::optional<std::chrono::milliseconds> expires;
     std::optional<std::size_t> max_length;
+    std::optional<std::uint64_t> max_length_bytes;
     std::optional<std::uint8_t> max_priority;
     std::optional<std::int64_t> delivery_limit;
     std::optional<bool> single_active_consumer;

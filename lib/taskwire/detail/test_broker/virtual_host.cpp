@@ -89,7 +89,7 @@ std::size_t virtual_host::remove(const spec::queue::delete_& method, const link*
     if (!queues_.contains(method.queue))
         return 0;
     const queue& target = access(method.queue, client);
-    const auto count = target.ready.size();
+    const auto count = target.ready().size();
     if (target.settings.is_quorum() && (method.if_unused || method.if_empty))
         throw missing_feature{"if_unused and if_empty for quorum queues"};
     if (method.if_unused && !target.consumers.empty())
