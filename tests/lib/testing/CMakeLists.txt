@@ -25,3 +25,13 @@ taskwire_add_test(testing.scenarios default BROKER THREADED
 taskwire_add_test(testing.faults extra OWN_BROKER
     COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/on_own_broker.sh $<TARGET_FILE:testing_test> --test-suite=faults
     ENVIRONMENT TASKWIRE_SCENARIO_BROKER_SH=${broker_sh})
+
+if(TASKWIRE_LIBRARY_TESTS_ONLY OR NOT TASKWIRE_EXTRA_TESTS)
+    return()
+endif()
+
+add_executable(stdio_broker differential/stdio_broker.cpp)
+target_link_libraries(stdio_broker PRIVATE taskwire::testing taskwire_build)
+taskwire_add_test(testing.differential extra BROKER EVERY_RUN PROGRAMS stdio_broker
+    COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/differential/differential_test.py
+    PROPERTIES SKIP_RETURN_CODE 77 TIMEOUT 3600)

@@ -123,7 +123,9 @@ void channel::publish(message item, bool is_mandatory) {
     if (!has_confirms_)
         return;
     if (result == publish_result::rejected)
-        client_.send(number_, spec::basic::nack{++last_publish_tag_});
+        client_.send(number_, spec::basic::nack{.delivery_tag = ++last_publish_tag_,
+                                                .multiple = true,
+                                                .requeue = true});
     else
         client_.send(number_, spec::basic::ack{++last_publish_tag_});
 }
