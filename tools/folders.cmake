@@ -42,9 +42,9 @@ taskwire_add_folder(common/health
     SOURCES address.cpp server.cpp service_manager.cpp
     USES taskwire_tools_io taskwire_tools_units)
 taskwire_add_folder(common/console
-    SOURCES duration_histogram.cpp full_screen.cpp log_histogram.cpp progress.cpp rate_meter.cpp
-        redrawn_line.cpp repeat_filter.cpp reporter.cpp status_ticker.cpp stderr_buffer.cpp
-        summary.cpp terminal.cpp text_table.cpp
+    SOURCES duration_histogram.cpp full_screen.cpp log_histogram.cpp password_mask.cpp progress.cpp
+        rate_meter.cpp redrawn_line.cpp repeat_filter.cpp reporter.cpp status_ticker.cpp
+        stderr_buffer.cpp summary.cpp terminal.cpp text_table.cpp
     USES taskwire_tools_io taskwire_tools_units)
 taskwire_add_folder(common/cli
     SOURCES command_line.cpp config_file.cpp console.cpp foreign_options.cpp help.cpp hide_urls.cpp

@@ -4,6 +4,7 @@
 #include <common/cli/command_line.hpp>
 #include <common/cli/takes.hpp>
 #include <common/cli/usage_error.hpp>
+#include <common/console/password_mask.hpp>
 #include <common/health/address.hpp>
 
 #include <taskwire/printable.hpp>
@@ -132,7 +133,7 @@ int run(const invocation& call) {
                    ? EXIT_SUCCESS
                    : EXIT_FAILURE;
     } catch (const std::system_error& fault) {
-        fmt::print("no worker answers at {}: {}\n", printable(what.where.text()),
+        fmt::print("no worker answers at {}: {}\n", printable(mask_passwords(what.where.text())),
                    fault.code().message());
         return EXIT_FAILURE;
     }

@@ -4,6 +4,7 @@
 #include <common/cli/hide_urls.hpp>
 #include <common/cli/shell_word.hpp>
 #include <common/cli/usage_error.hpp>
+#include <common/console/password_mask.hpp>
 #include <common/console/reporter.hpp>
 #include <common/io/descriptor.hpp>
 #include <common/task_format/format.hpp>
@@ -45,6 +46,14 @@ std::string remedy_for(const invocation& call, const correction& meant) {
     return fmt::format("see '{} --help'", call.command);
 }
 
+void remember_own_passwords(const invocation& call) {
+    std::ranges::for_each(call.arguments, remember_passwords);
+    for (char** each = environ; *each != nullptr; ++each)
+        if (const std::string_view variable = *each;
+            variable.starts_with("TASKWIRE_") || variable.starts_with("AMQP_URL="))
+            remember_passwords(variable);
+}
+
 } // namespace
 
 int run_program(invocation call, std::span<char*> arguments, entry_point run) {
@@ -56,6 +65,7 @@ int run_program(invocation call, std::span<char*> arguments, entry_point run) {
     call.arguments.assign(arguments.begin(), arguments.end());
     try {
         hide_urls({arguments.begin(), arguments.end()});
+        remember_own_passwords(call);
         const int exit_status = run(call);
         if ((std::fflush(stdout) != 0 || std::ferror(stdout) != 0) && errno != EPIPE &&
             exit_status == 0)

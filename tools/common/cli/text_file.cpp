@@ -1,6 +1,7 @@
 #include <common/cli/text_file.hpp>
 
 #include <common/cli/usage_error.hpp>
+#include <common/console/password_mask.hpp>
 #include <common/encoding/text.hpp>
 #include <common/io/descriptor.hpp>
 
@@ -35,6 +36,7 @@ std::string read_text_file(const char* option, const std::string& path, std::siz
         throw usage_error(fmt::format("{}: {} is in UTF-16; save it as UTF-8", option, path));
     if (content.starts_with(utf8_mark))
         content.erase(0, utf8_mark.size());
+    remember_passwords(content);
     return with_plain_line_ends(content);
 }
 

@@ -1,5 +1,7 @@
 #include <common/console/reporter.hpp>
 
+#include <common/console/password_mask.hpp>
+
 #include <taskwire/printable.hpp>
 
 namespace taskwire::tools {
@@ -47,11 +49,15 @@ void reporter::trace(std::string_view text) {
 }
 
 void reporter::plain(std::string_view text, bool important) {
-    if (verbosity_ >= 0 || important)
-        line_.print(format_ != nullptr ? format_("info", text, {}) : printable(text) + "\n");
+    if (verbosity_ < 0 && !important)
+        return;
+    const std::string masked = mask_passwords(text);
+    line_.print(format_ != nullptr ? format_("info", masked, {}) : printable(masked) + "\n");
 }
 
-void reporter::say(std::string_view level, std::string_view text, std::string_view more) {
+void reporter::say(std::string_view level, std::string_view message, std::string_view remedy) {
+    const std::string text = mask_passwords(message);
+    const std::string more = mask_passwords(remedy);
     if (format_ != nullptr)
         return line_.print(format_(level, text, more));
     const std::string_view color = level == "error" ? red : level == "warning" ? yellow : uncolored;

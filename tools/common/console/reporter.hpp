@@ -50,7 +50,7 @@ class reporter {
     redrawn_line& line() { return line_; }
 
   private:
-    void say(std::string_view level, std::string_view text, std::string_view more = {});
+    void say(std::string_view level, std::string_view message, std::string_view remedy = {});
 
     std::string tool_;
     redrawn_line& line_;

@@ -1,6 +1,7 @@
 #include <queues/admin/session.hpp>
 
 #include <common/cli/takes.hpp>
+#include <common/console/password_mask.hpp>
 #include <common/io/confirmation.hpp>
 #include <common/io/descriptor.hpp>
 #include <queues/broker/retry_delays.hpp>
@@ -117,7 +118,7 @@ int session::run_event_loop(asio::awaitable<int> work, const std::function<void(
 }
 
 asio::awaitable<void> session::require_confirmation(std::string question, const char* if_declined) {
-    log().line().print(question + " [y/N] ");
+    log().line().print(mask_passwords(question) + " [y/N] ");
     const bool is_wanted = co_await await_yes(strand_);
     if (!is_wanted) {
         log().plain(if_declined);
