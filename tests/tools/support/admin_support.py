@@ -1,8 +1,10 @@
 """What the tests of the operating commands share."""
 import json
 import subprocess
+import unittest.mock
 
 from harness.paths import BROKER_DIR, BROKER_SH, TASKWIRE
+from method_proxy import MethodProxy
 from scripted_broker import PUBLISH
 from worker_support import PATIENCE_S, Gate, WorkerCase, until
 
@@ -17,6 +19,14 @@ class AdminCase(WorkerCase):
                               **({"input": ""} | options))
         self.assertEqual(done.returncode, expect, done.stderr)
         return done.stdout, done.stderr
+
+    def through_proxy(self, refuses, *arguments, expect=0):
+        """Like taskwire(), but through a MethodProxy with the callback `refuses`."""
+        proxy = MethodProxy(self.broker)
+        self.addCleanup(proxy.stop)
+        proxy.refuses = refuses
+        with unittest.mock.patch.object(self, "broker", proxy.url):
+            return self.taskwire(*arguments, expect=expect)
 
     def produce(self, *arguments):
         self.taskwire("producer", "--create", self.queue, *arguments)

@@ -7,6 +7,7 @@
 #include <common/task_format/task_parser.hpp>
 #include <common/units/number.hpp>
 #include <queues/admin/work_queue_pass.hpp>
+#include <queues/browse/unknown_outcome.hpp>
 #include <queues/stats/status_text.hpp>
 
 #include <taskwire/printable.hpp>
@@ -285,8 +286,8 @@ class canceller {
                     "connection, its command may still be running");
             pass_->reader().acknowledge(each.where, [this](settle_result result) {
                 if (result != settle_result::sent)
-                    problem_ = {"the broker has taken cancelled tasks back, so they may still run",
-                                "run the command again", exit_code::temporary};
+                    problem_ = advise_on_lost_acks(
+                        source_, "cancelled tasks may still run; run the command again");
             });
         }
     }

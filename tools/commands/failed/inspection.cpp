@@ -67,6 +67,7 @@ asio::awaitable<void> inspection::work() {
         fail(advise_on_change(*failure, context_, "list the failed tasks to see which are left"));
     else if (failure)
         fail(advise(*failure, context_));
+    report_doubts();
     result_.ended_by = pass_.signal();
     if (has_looked_) {
         if (!result_.is_cut_short() && !result_.has_reached_limit)
@@ -78,6 +79,19 @@ asio::awaitable<void> inspection::work() {
             co_await count_waiting();
     }
     co_await session_.pool().disconnect(purpose::main);
+}
+
+/// Unlike fail(), this also reports after another problem.
+void inspection::report_doubts() {
+    if (has_lost_acks_)
+        session_.fail(advise_on_lost_acks(
+            options_.failed_queue,
+            options_.what == action::retry
+                ? "some tasks may be in both queues, so another retry could run them twice"
+                : "list the failed tasks to see which are left"));
+    if (pass_.may_have_duplicated())
+        session_.fail(advise_on_broken_copying(options_.failed_queue));
+    result_.is_in_doubt = has_lost_acks_ || pass_.may_have_duplicated();
 }
 
 asio::awaitable<void> inspection::inspect() {
@@ -253,6 +267,7 @@ asio::awaitable<void> inspection::treat(read_task task, failed_task about) {
     case action::remove:
         pass_.reader().acknowledge(task.where, [this](settle_result what) {
             ++(what == settle_result::sent ? result_.done : result_.not_done);
+            has_lost_acks_ |= what != settle_result::sent;
         });
         co_return;
     }
@@ -274,8 +289,9 @@ void inspection::on_retried(read_task& task, const publish_outcome& outcome) {
     if (outcome.confirmed()) {
         ++result_.done;
         result_.revived += failure_of(task.message).error == cancelled_error ? 1 : 0;
-        // If its channel has closed meanwhile, the task stays in the failed queue as well.
-        return pass_.reader().acknowledge(task.where, [](settle_result) {});
+        return pass_.reader().acknowledge(task.where, [this](settle_result result) {
+            has_lost_acks_ |= result != settle_result::sent;
+        });
     }
     ++result_.not_done;
     pass_.keep(std::move(task));

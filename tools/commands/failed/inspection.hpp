@@ -38,6 +38,7 @@ class inspection {
     asio::awaitable<void> treat(browse::read_task task, failed_task about);
     asio::awaitable<void> retry(browse::read_task task);
     void on_retried(browse::read_task& task, const publish_outcome& outcome);
+    void report_doubts();
     void fail(const advice& what);
 
     admin::session& session_;
@@ -53,6 +54,7 @@ class inspection {
     std::uint64_t now_s_;
     std::uint64_t treated_count_ = 0;
     bool has_looked_ = false; // into the queue
+    bool has_lost_acks_ = false;
     inspection_result result_;
 };
 

@@ -102,7 +102,7 @@ int exit_status_of(const inspection_result& result) {
         return exit_by_signal(SIGINT);
     if (result.problem)
         return to_int(*result.problem);
-    if (result.ended_by != 0 || result.not_done > 0 || result.is_partial())
+    if (result.ended_by != 0 || result.not_done > 0 || result.is_partial() || result.is_in_doubt)
         return to_int(exit_code::temporary);
     const bool is_found = result.missing.empty() && result.ambiguous.empty();
     return to_int(is_found ? exit_code::ok : exit_code::failed_tasks);

@@ -83,6 +83,11 @@ class mover {
         target_.close();
         if (problem_)
             exit_status = std::max(exit_status, session_.fail(*problem_));
+        if (has_lost_acks_)
+            exit_status =
+                std::max(exit_status, session_.fail(advise_on_lost_acks(
+                                          from_, "some tasks may be in both queues; compare them "
+                                                 "with taskwire peek before you move more")));
         if (exit_status == 0 || moved_count_ > 0)
             session_.log().plain(fmt::format("{} moved from {}{} to {}", grouped(moved_count_),
                                              options_.takes_retries ? "the retry queues of " : "",
@@ -269,7 +274,9 @@ class mover {
             if (problem)
                 pass_->keep(std::move(each));
             else
-                pass_->reader().acknowledge(each.where, [](settle_result) {});
+                pass_->reader().acknowledge(each.where, [this](settle_result result) {
+                    has_lost_acks_ |= result != settle_result::sent;
+                });
     }
 
     void stop(const advice& reason) {
@@ -320,6 +327,7 @@ class mover {
     std::vector<browse::read_task> confirmed_; // the confirmed tasks of the current group
     std::optional<advice> problem_;
     std::uint64_t moved_count_ = 0;
+    bool has_lost_acks_ = false;
 };
 
 } // namespace

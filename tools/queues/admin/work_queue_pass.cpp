@@ -226,10 +226,7 @@ asio::awaitable<int> pass_over(session& session, client main_client, browse::que
     }
     int exit_status = problem ? session.fail(*problem) : 0;
     if (pass.may_have_duplicated())
-        exit_status =
-            session.fail({fmt::format("the copying in '{}' broke off", plan.queue),
-                          "no task is lost, but some may be there twice, or in another order",
-                          exit_code::temporary});
+        exit_status = session.fail(advise_on_broken_copying(plan.queue));
     if (owns_client) {
         pass.copies().close();
         co_await session.pool().disconnect(purpose::main);

@@ -217,10 +217,22 @@ asio::awaitable<void> queue_reader::begin_page() {
     pages_.push_back(std::move(next));
 }
 
+/// The answer to a request proves that the broker has the channel's earlier acknowledgements.
+/// close() does not prove that, because it also succeeds if the connection is lost.
 asio::awaitable<void> queue_reader::close_page(page& which) {
     const consumer from = std::exchange(which.from, {});
+    settle_result result = settle_result::sent;
+    try {
+        const spec::basic::qos round_trip{};
+        if (which.taken > 0)
+            co_await from.request(round_trip);
+    } catch (const error&) {
+        result = settle_result::stale;
+    }
     std::error_code closed; // an error means that it is closed already
     co_await from.close(asio::redirect_error(asio::use_awaitable, closed));
+    for (const auto& done : std::exchange(which.unconfirmed, {}))
+        done(result);
 }
 
 /// Does not await the answer: the broker may send it behind messages that nobody would take then.
@@ -269,7 +281,13 @@ asio::awaitable<bool> queue_reader::is_queue_empty() {
 
 void queue_reader::acknowledge(const read_place& which, std::function<void(settle_result)> done) {
     page& of = pages_[which.page];
-    of.done.push_back({which.id, std::move(done)});
+    auto on_sent = [this, number = which.page, done = std::move(done)](settle_result result) {
+        if (result == settle_result::sent)
+            pages_[number].unconfirmed.push_back(done);
+        else
+            done(result);
+    };
+    of.done.push_back({which.id, std::move(on_sent)});
     --of.held;
     --held_;
 }

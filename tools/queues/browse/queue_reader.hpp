@@ -89,7 +89,8 @@ class queue_reader {
     /// too.
     asio::awaitable<std::optional<read_task>> surplus();
 
-    /// The broker learns of it before the next page is read, or by close().
+    /// The broker learns of it before the next page is read, or by close(). `done` gets `sent` only
+    /// when the broker is known to have the acknowledgement.
     void acknowledge(const read_place& which, std::function<void(settle_result)> done);
     void keep(const read_place& which) { pages_[which.page].kept.push_back(which.id); }
 
@@ -123,6 +124,8 @@ class queue_reader {
         stage at = stage::consuming;
         std::vector<delivery_id> kept = {};
         std::vector<settlement> done = {}; // their acknowledgements are not sent yet
+        /// The callbacks of acknowledgements that are sent, but may not have arrived.
+        std::vector<std::function<void(settle_result)>> unconfirmed = {};
     };
 
     std::size_t page_size() const;

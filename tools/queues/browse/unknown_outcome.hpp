@@ -18,4 +18,17 @@ inline advice advise_on_change(const error& fault, const advice_context& context
     return {cause.problem + ", so the outcome is unknown", doubt, exit_code::temporary};
 }
 
+/// The advice if the broker may not have the acknowledgements for tasks that should leave `queue`.
+inline advice advise_on_lost_acks(const std::string& queue, const std::string& doubt) {
+    return {"the broker has not confirmed that the tasks have left '" + queue + "'", doubt,
+            exit_code::temporary};
+}
+
+/// The advice if queue_pass::may_have_duplicated().
+inline advice advise_on_broken_copying(const std::string& queue) {
+    return {"the copying in '" + queue + "' broke off",
+            "no task is lost, but some may be there twice, or in another order",
+            exit_code::temporary};
+}
+
 } // namespace taskwire::tools

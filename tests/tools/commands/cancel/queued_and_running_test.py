@@ -122,7 +122,7 @@ class InQueues(CancelCase):
 
         proxy.refuses = close_the_reader
         self.broker = proxy.url
-        self.assertIn("has taken cancelled tasks back", self.cancel("a", expect=75))
+        self.assertIn("cancelled tasks may still run", self.cancel("a", expect=75))
         self.until_count(1)
 
     def test_it_searches_again_if_an_unknown_reader_has_held_tasks(self):
