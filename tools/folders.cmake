@@ -69,7 +69,7 @@ taskwire_add_folder(queues/management
     SOURCES api.cpp api_url.cpp http_request.cpp policies.cpp
     USES taskwire_tools_broker taskwire_http_parser)
 taskwire_add_folder(queues/browse
-    SOURCES copies.cpp queue_pass.cpp queue_reader.cpp returner.cpp run_marks.cpp
+    SOURCES copies.cpp overtaking.cpp queue_pass.cpp queue_reader.cpp returner.cpp run_marks.cpp
     USES taskwire_tools_broker)
 taskwire_add_folder(queues/stats
     SOURCES completion.cpp hidden_tasks.cpp refusal_cache.cpp roll_call_locator.cpp roll_caller.cpp

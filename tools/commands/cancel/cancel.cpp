@@ -162,6 +162,8 @@ class canceller {
             co_await pass_over(session_, session_.pool().main(), *pass_, plan, planner);
         if (pass_->has_overlapped())
             shared_queue_ = name;
+        if (pass_->was_overtaken())
+            overtaken_queue_ = name;
         if (problem_)
             throw advice_error(*problem_);
         if (exit_status != 0)
@@ -338,8 +340,11 @@ class canceller {
             log.important_warning("interrupted before the search was complete");
             exit_status = signal_ == SIGINT ? exit_by_signal(SIGINT) : to_int(exit_code::temporary);
         }
-        if (!shared_queue_.empty() &&
-            !check_overlap(log, shared_queue_, options_.selection, search_) && exit_status == 0)
+        if (!shared_queue_.empty() && !check_overlap(log, shared_queue_, search_) &&
+            exit_status == 0)
+            exit_status = to_int(exit_code::temporary);
+        if (!overtaken_queue_.empty() && !check_overtaking(log, overtaken_queue_, search_) &&
+            exit_status == 0)
             exit_status = to_int(exit_code::temporary);
         if (chained_count_ > 0)
             log.important_warning(fmt::format(
@@ -386,6 +391,7 @@ class canceller {
     std::map<std::string_view, std::uint64_t> counts_; // tasks found, by state
     std::string listing_;
     std::string shared_queue_; // a queue that another pass was reading at the same time
+    std::string overtaken_queue_;
     std::uint64_t chained_count_ = 0;
     std::uint64_t other_consumer_count_ = 0;
     int signal_ = 0;

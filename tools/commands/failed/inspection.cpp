@@ -7,6 +7,7 @@
 #include <common/task_format/task_copy.hpp>
 #include <common/task_format/task_parser.hpp>
 #include <common/units/number.hpp>
+#include <queues/admin/work_queue_pass.hpp>
 #include <queues/broker/policy.hpp>
 #include <queues/broker/related_queues.hpp>
 #include <queues/browse/unknown_outcome.hpp>
@@ -91,7 +92,7 @@ void inspection::report_doubts() {
                 : "list the failed tasks to see which are left"));
     if (pass_.may_have_duplicated())
         session_.fail(advise_on_broken_copying(options_.failed_queue));
-    result_.is_in_doubt = has_lost_acks_ || pass_.may_have_duplicated();
+    result_.is_in_doubt |= has_lost_acks_ || pass_.may_have_duplicated();
 }
 
 asio::awaitable<void> inspection::inspect() {
@@ -114,6 +115,9 @@ asio::awaitable<void> inspection::inspect() {
         result_.has_company = false;
         result_.held_elsewhere = 0;
         result_.skipped.clear();
+    } else if (pass_.was_overtaken() && !pass_.skips_rest() &&
+               !admin::check_overtaking(say_, options_.failed_queue, search_)) {
+        result_.is_in_doubt = true;
     }
 }
 
@@ -143,6 +147,7 @@ browse::pass_plan inspection::make_plan(const broker_version& version) {
             .on_alarm = options_.what == action::retry    ? alarm_rule::refuse
                         : options_.what == action::remove ? alarm_rule::requeue
                                                           : alarm_rule::requeue_if_free,
+            .is_search = true,
             .approve = [this] { return is_wanted(); },
             .visit = [this](read_task task) { return consider(std::move(task)); },
             .conclude = [this] { return treat_candidates(); }};
@@ -204,8 +209,6 @@ asio::awaitable<void> inspection::consider(read_task task) {
     has_looked_ = true;
     ++result_.present;
     failed_task about = describe(task.message);
-    if (about.failed_at_s > now_s_ && task.message.properties().priority.value_or(0) > 0)
-        pass_.reader().note_arrival(); // it has overtaken tasks that were there at the start
     auto fit = id_finder::match::none;
     const std::string origin = source_queue_of(task.message);
     const bool is_foreign = !origin.empty() && origin != options_.queue;

@@ -35,7 +35,7 @@ struct inspection_result {
     std::uint64_t waiting = 0;             // in retry queues; counted if has_found_none()
     std::optional<exit_code> problem = {}; // has been reported
     int ended_by = 0;                      // a signal
-    bool is_in_doubt = false;              // the broker may still have tasks that were acknowledged
+    bool is_in_doubt = false;              // tasks may be missed or duplicated; has been reported
 
     /// True if another reader may have tasks that this run should have seen.
     bool is_partial() const { return held_elsewhere > 0 || has_company; }

@@ -123,6 +123,7 @@ class mover {
         }
         const pass_planner planner = std::bind_front(&mover::adapt, this);
         std::string shared_queue; // a queue that another pass was reading at the same time
+        std::string overtaken_queue;
         for (auto queue = queues.begin(); queue != queues.end() && wants_more(); ++queue) {
             pass_ = std::make_unique<browse::queue_pass>(session_.pool(), session_.log());
             const browse::pass_plan plan = make_plan(*queue);
@@ -137,9 +138,14 @@ class mover {
                 co_return to_int(exit_code::temporary);
             if (options_.is_search() && pass_->has_overlapped())
                 shared_queue = *queue;
+            if (pass_->was_overtaken())
+                overtaken_queue = *queue;
         }
         if (!shared_queue.empty() && wants_more() &&
-            !check_overlap(session_.log(), shared_queue, options_.selection, search_))
+            !check_overlap(session_.log(), shared_queue, search_))
+            co_return to_int(exit_code::temporary);
+        if (!overtaken_queue.empty() && wants_more() &&
+            !check_overtaking(session_.log(), overtaken_queue, search_))
             co_return to_int(exit_code::temporary);
         co_return 0;
     }

@@ -155,7 +155,6 @@ class peeker {
           options_(options),
           queue_(std::move(queue)),
           pass_(session.pool(), session.log()),
-          selection_(selection),
           search_(selection),
           is_search_(!selection.is_everything()) {}
 
@@ -187,9 +186,9 @@ class peeker {
     exit_code summarize() {
         reporter& log = session_.log();
         const bool is_complete =
-            !is_search_ ||
-            (check_search_is_complete(log, pass_, queue_) &&
-             (!pass_.has_overlapped() || check_overlap(log, queue_, selection_, search_)));
+            !is_search_ || (check_search_is_complete(log, pass_, queue_) &&
+                            (!pass_.has_overlapped() || check_overlap(log, queue_, search_)) &&
+                            (!pass_.was_overtaken() || check_overtaking(log, queue_, search_)));
         const bool has_all_ids =
             is_complete && search_.report(log, fmt::format("ready task in '{}'", queue_));
         const std::string matches =
@@ -287,7 +286,6 @@ class peeker {
     const peek_options& options_;
     std::string queue_;
     browse::queue_pass pass_;
-    const task_selection& selection_;
     task_search search_;
     peek_result result_;
     std::vector<browse::read_task> held_;

@@ -45,6 +45,8 @@ class task_search {
     void note_found(std::string_view id);
     std::uint64_t found_count() const { return found_count_; }
     std::vector<std::string> missing_ids() const;
+    /// True if the selection names ids and all were found, so that no other task matters.
+    bool has_found_named_ids() const { return selection_.ids && missing_ids().empty(); }
 
     /// Reports the ids that were not found, or that nothing matches. Returns false if an id was not
     /// found.

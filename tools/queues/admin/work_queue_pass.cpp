@@ -149,6 +149,7 @@ asio::awaitable<void> read_source(client main_client, browse::queue_pass& pass,
     plan.keeping.copy =
         is_failed_queue_name(source.name) ? browse::copy_to_keep : copy_for_work_queue;
     plan.keeping.may_have_workers = true;
+    plan.is_classic = source.is_classic;
     plan.approve = std::bind_front(check_leader, std::ref(pass), source.name);
     adapt(source, plan);
     const browse::pass_end end = co_await pass.run(main_client, plan);
@@ -168,6 +169,7 @@ void requeue_foreign_messages(const source_queue& source, browse::pass_plan& pla
 
 void plan_search(browse::queue_pass& pass, browse::pass_plan& plan) {
     constexpr std::uint64_t requeued_count_max = 10'000;
+    plan.is_search = true;
     plan.keeping.needs_copy = nullptr;
     plan.limit = requeued_count_max;
     if (plan.keeping.copy == nullptr)
@@ -195,15 +197,24 @@ bool check_search_is_complete(reporter& log, browse::queue_pass& pass, const std
     return false;
 }
 
-bool check_overlap(reporter& log, const std::string& queue, const task_selection& selection,
-                   const task_search& search) {
-    if (selection.ids && search.missing_ids().empty())
+bool check_overlap(reporter& log, const std::string& queue, const task_search& search) {
+    if (search.has_found_named_ids())
         return true;
     log.error(
         fmt::format("another command was reading '{}' at the same time, so selected tasks may "
                     "have been missed",
                     queue),
         "run this command again when the other one has ended");
+    return false;
+}
+
+bool check_overtaking(reporter& log, const std::string& queue, const task_search& search) {
+    if (search.has_found_named_ids())
+        return true;
+    log.error(fmt::format("tasks with a priority kept arriving in '{}', so selected tasks behind "
+                          "them may have been missed",
+                          queue),
+              "run this command again when fewer of them arrive");
     return false;
 }
 

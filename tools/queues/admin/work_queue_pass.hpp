@@ -39,8 +39,9 @@ bool check_search_is_complete(reporter& log, browse::queue_pass& pass, const std
 /// Call this if another pass was reading `queue` during a search, because the search could not see
 /// the tasks that the other pass held. Reports an error and returns false, unless all selected ids
 /// were found.
-bool check_overlap(reporter& log, const std::string& queue, const task_selection& selection,
-                   const task_search& search);
+bool check_overlap(reporter& log, const std::string& queue, const task_search& search);
+/// The same for a search that queue_pass::was_overtaken().
+bool check_overtaking(reporter& log, const std::string& queue, const task_search& search);
 
 /// Makes a pass over a queue, unless reading could harm the queue. If `main_client` is null, the
 /// main connection is opened for the pass and closed afterwards. By default, tasks that stay in the

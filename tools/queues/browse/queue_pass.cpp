@@ -6,10 +6,25 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <exception>
+#include <limits>
 #include <utility>
 
 namespace taskwire::tools::browse {
+
+namespace {
+
+// How far a search reads beyond the number of tasks that the queue had at its start.
+constexpr std::uint64_t extra_task_count_max = 10'000;
+constexpr int extra_round_count_max = 32; // each round can keep a channel open
+
+/// From RabbitMQ 4.3 on, a quorum queue ranks a task without a priority above the lowest ones.
+int default_priority_of(bool is_classic, const broker_version& version) {
+    return is_classic || version < broker_version{4, 3, 0} ? 0 : 4;
+}
+
+} // namespace
 
 queue_pass::queue_pass(connection_pool& pool, reporter& log)
     : log_(log),
@@ -29,6 +44,8 @@ asio::awaitable<pass_end> queue_pass::run(client main_client, pass_plan plan) {
     pass_end end = pass_end::read;
     std::exception_ptr thrown;
     try {
+        const table server = co_await main_client.server_properties();
+        overtaking_ = overtaking(default_priority_of(plan_.is_classic, version_of(server)));
         end = co_await prepare();
         if (end == pass_end::read)
             co_await read_all();
@@ -135,21 +152,67 @@ void queue_pass::on_signal(int number) {
 asio::awaitable<void> queue_pass::read_all() {
     is_started_ = true;
     signals_.start([this](int number) { on_signal(number); });
+    co_await read_round();
+    std::uint64_t slack = 0; // for tasks that arrive between the count and the round
+    for (int round = 0; may_have_missed_tasks(); ++round) {
+        const std::uint64_t unread = co_await count_unread();
+        const std::uint64_t extra = reader_->read() - reader_->count().value_or(0);
+        was_overtaken_ = unread > 0 && (reader_->has_stopped() || extra >= extra_task_count_max ||
+                                        round == extra_round_count_max);
+        if (unread == 0 || was_overtaken_)
+            break;
+        // The rounds start small, because a copy that is read again loses its place.
+        reader_->read_on(std::min({unread + slack, extra + 1, extra_task_count_max - extra}));
+        if (unread <= extra + 1)
+            slack = 2 * slack + 1;
+        co_await read_round();
+    }
+    if (plan_.conclude)
+        co_await plan_.conclude();
+    co_await returner_->finish();
+}
+
+/// Reads as many tasks as the reader expects. Afterwards no delivery is on its way.
+asio::awaitable<void> queue_pass::read_round() {
     auto task = co_await next();
     while (task) {
-        co_await plan_.visit(std::move(*task));
+        co_await visit(std::move(*task));
         task = co_await next();
     }
     co_await plan_.outlet->drain();
     task = co_await reader_->surplus();
     while (task) {
-        if (!take_repeat(*task))
-            keep(std::move(*task));
+        if (!take_repeat(*task)) {
+            if (may_have_missed_tasks() && !reader_->has_stopped())
+                co_await visit(std::move(*task));
+            else
+                keep(std::move(*task));
+        }
         task = co_await reader_->surplus();
     }
-    if (plan_.conclude)
-        co_await plan_.conclude();
-    co_await returner_->finish();
+}
+
+asio::awaitable<void> queue_pass::visit(read_task task) {
+    if (plan_.is_search)
+        overtaking_.on_task(task.message);
+    return plan_.visit(std::move(task));
+}
+
+bool queue_pass::may_have_missed_tasks() const {
+    const std::uint64_t count = reader_->count().value_or(0);
+    return reader_->read() >= count && !reader_->is_exhausted() && signal_ == 0 && !is_chased_ &&
+           overtaking_.may_hide_tasks(count);
+}
+
+/// Counts the ready tasks that are not our copies. Another consumer takes urgent copies before the
+/// unread tasks, so those copies may be gone.
+asio::awaitable<std::uint64_t> queue_pass::count_unread() {
+    const auto ready = co_await reader_->count_now();
+    std::uint64_t unread = ready.value_or(std::numeric_limits<std::uint32_t>::max());
+    for (const auto& [priority, count] : returner_->queued_copies())
+        if (!reader_->has_company() || !overtaking_.is_urgent(priority))
+            unread -= std::min(unread, count);
+    co_return unread;
 }
 
 asio::awaitable<std::optional<read_task>> queue_pass::next() {
@@ -182,7 +245,10 @@ bool queue_pass::take_repeat(read_task& task) {
         is_chased_ = true;
         reader_->stop();
     }
+    overtaking_.on_repeat(task.message);
     returner_->add_repeat(std::move(task));
+    if (overtaking_.has_passed_end() && reader_->count() && reader_->read() >= reader_->count())
+        reader_->stop(); // it was reading on
     return true;
 }
 

@@ -3,6 +3,7 @@
 #include <common/console/reporter.hpp>
 #include <common/io/end_signals.hpp>
 #include <common/io/wake_up.hpp>
+#include <queues/browse/overtaking.hpp>
 #include <queues/browse/queue_reader.hpp>
 #include <queues/browse/returner.hpp>
 #include <queues/browse/run_marks.hpp>
@@ -33,6 +34,9 @@ struct pass_plan {
     std::optional<std::uint64_t> limit = {}; // the maximum number of tasks to read
     /// The borrowed channel for tasks that leave the queue. Null means queue_pass::copies().
     control_channel* outlet = nullptr;
+    /// Whether to read on while new tasks may have overtaken those that were there at the start.
+    bool is_search = false;
+    bool is_classic = false; // the queue's type decides the priority of a task without one
 
     /// Called after the tasks are counted and before any is read. Returning false ends the pass.
     std::function<asio::awaitable<bool>()> approve = {};
@@ -81,6 +85,8 @@ class queue_pass {
     /// True if this pass has read a copy that another pass published after this pass started.
     /// Copies that workers publish do not count.
     bool has_overlapped() const { return has_overlapped_; }
+    /// True if a search has stopped reading on, although new tasks may still hide older ones.
+    bool was_overtaken() const { return was_overtaken_; }
     /// True if the queue has nacked a copy, as a full queue does.
     bool was_copy_nacked() const { return returner_ && returner_->was_copy_nacked(); }
     /// The number of the signal that has stopped the pass, or 0.
@@ -90,6 +96,10 @@ class queue_pass {
     asio::awaitable<pass_end> prepare();
     asio::awaitable<bool> has_alarm();
     asio::awaitable<void> read_all();
+    asio::awaitable<void> read_round();
+    asio::awaitable<void> visit(read_task task);
+    bool may_have_missed_tasks() const;
+    asio::awaitable<std::uint64_t> count_unread();
     asio::awaitable<std::optional<read_task>> next();
     asio::awaitable<void> close();
     void on_blocked(bool is_blocked, std::string_view reason);
@@ -104,6 +114,7 @@ class queue_pass {
     std::string alarm_reason_; // the reason in connection.blocked
     control_channel copies_;
     run_marks marks_;
+    overtaking overtaking_;
     std::unique_ptr<returner> returner_;
     end_signals signals_;
     int signal_ = 0;
@@ -112,6 +123,7 @@ class queue_pass {
     bool skips_rest_ = false;
     bool is_chased_ = false;
     bool has_overlapped_ = false;
+    bool was_overtaken_ = false;
 };
 
 } // namespace taskwire::tools::browse

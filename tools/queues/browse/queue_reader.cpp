@@ -103,7 +103,8 @@ asio::awaitable<std::optional<read_task>> queue_reader::next() {
     }
     if (!has_stopped_ && count_)
         held_elsewhere_ = *count_ - std::min<std::uint64_t>(*count_, read());
-    has_stopped_ = true;
+    if (!has_stopped_ && !has_read_all())
+        has_stopped_ = is_exhausted_ = true;
     co_return std::nullopt;
 }
 
@@ -191,7 +192,7 @@ std::size_t queue_reader::page_size() const {
         size = std::min(size, *count_ + arrivals_ - read() + repeats_ahead_);
     size = std::min(size, limit_ - read() + repeats_ahead_);
     if (is_in_parts_ && count_)
-        size = std::min<std::uint64_t>(size, std::max(*count_ / 2, 1U));
+        size = std::min(size, std::max<std::uint64_t>((*count_ + arrivals_) / 2, 1));
     if (!must_hold_all_) {
         const bool is_bound_lost = pinned_ + page_size_min > held_count_max;
         size = std::min<std::uint64_t>(size, held_count_max - (is_bound_lost ? 0 : held_));

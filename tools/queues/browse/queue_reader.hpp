@@ -75,12 +75,15 @@ class queue_reader {
     std::uint64_t expected_count() const;
     /// After this next() returns nothing.
     void stop() { has_stopped_ = true; }
+    bool has_stopped() const { return has_stopped_; }
+    /// True if it has stopped because the queue had no unread message left.
+    bool is_exhausted() const { return is_exhausted_; }
     /// Tells that the last message was read before in this run, so it is none of those counted.
     /// `ahead`: about so many more repeats come before the next new message. `queued_copies`: so
     /// many of the ready messages are known to be repeats.
     void note_repeat(std::uint64_t ahead, std::uint64_t queued_copies);
-    /// Tells that the last message arrived after the count, so there is one more to read.
-    void note_arrival() { ++arrivals_; }
+    /// After has_read_all(), lets next() return `count` more messages.
+    void read_on(std::uint64_t count) { arrivals_ = read() + count - count_.value_or(0); }
     /// Tells that a message stays unsettled until the reading is over. It does not make the reader
     /// full, so with many of them it holds more than held_count_max.
     void pin(const read_place& which);
@@ -157,6 +160,7 @@ class queue_reader {
     bool has_company_ = false;
     bool may_ask_ = true; // for the number of messages
     bool has_stopped_ = false;
+    bool is_exhausted_ = false;
 };
 
 } // namespace taskwire::tools::browse

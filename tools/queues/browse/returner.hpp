@@ -52,6 +52,8 @@ class returner {
     /// Call it if requeued tasks have not become ready.
     void warn_of_hidden_tasks();
     std::uint64_t replaced_count() const { return replaced_count_; }
+    /// The copies that the pass has not read again, by priority; -1 means none.
+    const std::map<int, std::uint64_t>& queued_copies() const { return queued_copies_; }
     bool was_copy_nacked() const { return was_copy_nacked_; }
     /// True if the queue may have both a task and its copy.
     bool may_have_duplicated() const { return may_have_duplicated_; }

@@ -1,0 +1,46 @@
+#include <queues/browse/overtaking.hpp>
+
+#include <common/task_format/task_parser.hpp>
+
+#include <algorithm>
+
+namespace taskwire::tools::browse {
+
+overtaking::overtaking(int default_priority)
+    : default_priority_(default_priority),
+      started_at_(std::chrono::system_clock::now().time_since_epoch()) {}
+
+int overtaking::effective_priority(const delivery& task) const {
+    const auto priority = task.properties().priority;
+    return priority ? int{*priority} : default_priority_;
+}
+
+void overtaking::on_task(const delivery& task) {
+    constexpr std::chrono::seconds clock_tolerance{5};
+    const int priority = effective_priority(task);
+    const auto since = ready_since(task);
+    const bool is_older = since && *since < std::chrono::floor<std::chrono::milliseconds>(
+                                                started_at_ - clock_tolerance);
+    if (!is_older || priority > lowest_priority_)
+        ++possible_arrivals_[priority];
+    lowest_priority_ = std::min(lowest_priority_, priority);
+    ++task_count_;
+}
+
+void overtaking::on_repeat(const delivery& task) {
+    lowest_repeat_priority_ = std::min(lowest_repeat_priority_, effective_priority(task));
+}
+
+bool overtaking::is_urgent(int priority) const {
+    return (priority < 0 ? default_priority_ : priority) >
+           std::min(default_priority_, lowest_priority_);
+}
+
+bool overtaking::may_hide_tasks(std::uint64_t start_count) const {
+    std::uint64_t urgent_count = 0;
+    for (const auto& [priority, count] : possible_arrivals_)
+        urgent_count += is_urgent(priority) ? count : 0;
+    return urgent_count > 0 && task_count_ - urgent_count < start_count && !has_passed_end();
+}
+
+} // namespace taskwire::tools::browse

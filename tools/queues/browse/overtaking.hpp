@@ -1,0 +1,45 @@
+#pragma once
+
+#include <taskwire/message.hpp>
+
+#include <chrono>
+#include <cstdint>
+#include <limits>
+#include <map>
+
+namespace taskwire::tools::browse {
+
+/// Tells whether a pass has read all tasks that the queue had at its start. Reading as many tasks
+/// is not enough, because a task that arrives later overtakes those of a lower priority.
+///
+/// A task is *urgent* if its priority is above the queue's default, or above that of another task.
+/// An urgent task does not count, unless it is older than the pass and came in priority order.
+class overtaking {
+  public:
+    /// `default_priority` is what the queue gives to a task without one.
+    explicit overtaking(int default_priority = 0);
+
+    /// For a task that the pass reads for the first time.
+    void on_task(const delivery& task);
+    /// For a copy that the pass has published itself.
+    void on_repeat(const delivery& task);
+
+    /// A negative `priority` means none.
+    bool is_urgent(int priority) const;
+    /// True if a copy that is not urgent has come back. It was behind all older tasks.
+    bool has_passed_end() const { return !is_urgent(lowest_repeat_priority_); }
+    /// True if some of the `start_count` tasks may still be unread.
+    bool may_hide_tasks(std::uint64_t start_count) const;
+
+  private:
+    int effective_priority(const delivery& task) const;
+
+    int default_priority_;
+    std::chrono::system_clock::duration started_at_; // since 1970
+    int lowest_priority_ = std::numeric_limits<int>::max();
+    int lowest_repeat_priority_ = std::numeric_limits<int>::max();
+    std::uint64_t task_count_ = 0;
+    std::map<int, std::uint64_t> possible_arrivals_; // by priority
+};
+
+} // namespace taskwire::tools::browse
