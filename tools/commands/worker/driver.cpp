@@ -283,6 +283,10 @@ void driver::on_delivery(const scheduling::origin& origin, delivery_source sourc
     const bool needs_id = traits_.identifies_tasks && !message_id_of(message->properties());
     scheduling::task_facts facts =
         facts_of(*message, needs_id ? ids_.next() : "", queue.name, traits_.identifies_tasks);
+    if (needs_id && facts.is_again)
+        log_.warning_once(
+            "a redelivered task has no message id, so its $TASK_ID differs from that of any "
+            "earlier run; to recognize repeats, have its producer set message_id");
     facts.fits_batch =
         scheduler_.options().batch_size > 1 &&
         std::visit([&](const auto& each) { return each.fits_batch(*message); }, runner_);

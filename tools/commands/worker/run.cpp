@@ -1,8 +1,8 @@
 #include <commands/worker/run.hpp>
 
 #include <commands/worker/options/command_check.hpp>
+#include <commands/worker/options/command_warnings.hpp>
 #include <commands/worker/options/options.hpp>
-#include <commands/worker/options/result_options.hpp>
 #include <commands/worker/report/event_json.hpp>
 #include <commands/worker/worker.hpp>
 #include <common/cli/console.hpp>
@@ -74,7 +74,7 @@ int run(const invocation& call) {
         throw usage_error("stdout is closed; without a COMMAND the bodies would be lost");
     const connect_options to = resolve(options.shared, call.tool);
     console out(call.tool, options.shared, to, options.logs_json ? message_json : nullptr);
-    if (const std::string warning = injection_warning(options); !warning.empty())
+    for (const std::string& warning : command_warnings(options))
         out.says.important_warning(warning);
     if (options.runs_commands() && !can_execute_command(options, out.says))
         return to_int(exit_code::configuration);

@@ -52,6 +52,7 @@ struct child_spec {
     /// What is left of its session after its exit and its output is terminated. After exit status
     /// 0, it first gets kill_after to finish.
     bool ends_session = false;
+    bool has_no_stdin = false; // stdin is /dev/null instead of the body
 };
 
 enum class ending {

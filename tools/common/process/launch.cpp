@@ -3,6 +3,8 @@
 #include <common/process/input_file.hpp>
 #include <common/process/input_pipe.hpp>
 
+#include <fcntl.h>
+
 #include <cerrno>
 #include <csignal>
 #include <utility>
@@ -24,6 +26,10 @@ void stop_ignoring_children() {
 system_failure open_input(const child_spec& spec, unique_fd& out) {
     if (spec.input != nullptr)
         return spec.input->open(out);
+    if (spec.has_no_stdin) {
+        out.reset(::open("/dev/null", O_RDONLY | O_CLOEXEC));
+        return {out ? 0 : errno, "open /dev/null"};
+    }
     out = make_input_file("taskwire-body", spec.body, spec.body_end);
     return {out ? 0 : errno, "memfd_create"};
 }

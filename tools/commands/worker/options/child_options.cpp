@@ -55,6 +55,9 @@ void check_child_options(const command_line& line, const worker_options& options
     if (options.batch_size)
         throw usage_error("--batch cannot be combined with --stay-open, which sends one task at a "
                           "time; use --prefetch for more throughput");
+    if (options.has_no_stdin)
+        throw usage_error("--no-stdin cannot be combined with --stay-open, whose child reads its "
+                          "tasks from stdin");
     if (options.final_newline)
         throw usage_error("--final-newline cannot be combined with --stay-open, whose requests "
                           "already end in a newline");

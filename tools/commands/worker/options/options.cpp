@@ -4,6 +4,7 @@
 #include <commands/worker/options/option_table.hpp>
 #include <commands/worker/options/result_options.hpp>
 #include <commands/worker/options/scheduling_options.hpp>
+#include <commands/worker/runners/substitution.hpp>
 #include <common/process/command.hpp>
 #include <queues/broker/queues.hpp>
 #include <queues/broker/work_queue_name.hpp>
@@ -60,6 +61,15 @@ void name_failed_queues(worker_options& options, std::string choice) {
                                                    config));
 }
 
+void check_no_stdin(const command_line& line, worker_options& options) {
+    if (!options.runs_commands())
+        warn_if_typed(line, {"--no-stdin"}, "without a command", options.shared.warnings);
+    else if (options.has_no_stdin && options.batch_size &&
+             !wants_file(options.command, options.body_placeholder))
+        throw usage_error(
+            "--batch with --no-stdin needs {file}, or the command would not get the bodies");
+}
+
 void complete(worker_options& options, const raw_options& raw, const command_line& line) {
     if (options.queues.front().name.empty())
         throw usage_error("QUEUE is missing");
@@ -86,6 +96,7 @@ void complete(worker_options& options, const raw_options& raw, const command_lin
         warn_if_typed(line, {"--share-stderr"}, "without a command and the roll call",
                       options.shared.warnings);
     check_child_options(line, options);
+    check_no_stdin(line, options);
     check_result_options(line, options);
     if (options.runner() == runner_kind::stay_open && !line.given.contains("--prefetch"))
         options.prefetch_count = 1; // make_scheduler_options raises it to one for each slot

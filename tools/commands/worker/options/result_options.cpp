@@ -1,5 +1,6 @@
 #include <commands/worker/options/result_options.hpp>
 
+#include <commands/worker/options/command_warnings.hpp>
 #include <commands/worker/runners/task_fields.hpp>
 #include <common/cli/takes.hpp>
 #include <common/units/size.hpp>
@@ -8,29 +9,12 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <array>
 #include <string_view>
 #include <utility>
 
 namespace taskwire::tools::worker {
 
 namespace {
-
-/// The LINE of `sh -c LINE`, also behind a wrapper such as `env`; "" if there is none.
-std::string shell_line_in(const std::vector<std::string>& command) {
-    static constexpr std::array<std::string_view, 6> shells{"sh",   "ash", "bash",
-                                                            "dash", "ksh", "zsh"};
-    const auto shell = std::ranges::find_if(command, [](std::string_view word) {
-        return std::ranges::count(shells, word.substr(word.rfind('/') + 1)) > 0;
-    });
-    const auto option = std::find_if(shell, command.end(), [](std::string_view word) {
-        return word.starts_with('-') && !word.starts_with("--") &&
-               word.find('c') != std::string_view::npos;
-    });
-    const auto line = std::find_if(option, command.end(),
-                                   [](std::string_view word) { return !word.starts_with('-'); });
-    return line == command.end() ? "" : *line;
-}
 
 void check_fields(const worker_options& options) {
     if (options.runner() == runner_kind::stay_open)
@@ -140,16 +124,6 @@ option_group result_options(worker_options& out) {
          {"--max-output",
           takes::parsed("SIZE", out.output_size_max, parse_size, spell_size(out.output_size_max)),
           "Fail a task that prints more for --reply or --then"}}};
-}
-
-std::string injection_warning(const worker_options& options) {
-    const std::string& placeholder = options.body_placeholder;
-    if (placeholder.empty() ||
-        shell_line_in(options.command).find(placeholder) == std::string::npos)
-        return {};
-    return fmt::format(R"('{0}' is part of a shell line, so a task can inject code there; )"
-                       R"(write sh -c 'LINE' sh {0} and use "$1")",
-                       placeholder);
 }
 
 void check_result_options(const command_line& line, worker_options& options) {

@@ -1,7 +1,7 @@
 #include "tools/support/scoped_environment.hpp"
 
+#include <commands/worker/options/command_warnings.hpp>
 #include <commands/worker/options/options.hpp>
-#include <commands/worker/options/result_options.hpp>
 #include <commands/worker/options/scheduling_options.hpp>
 
 #include <doctest/doctest.h>
@@ -158,11 +158,11 @@ TEST_SUITE("worker options") {
     }
 
     TEST_CASE("the body in the line of sh -c gets a warning, but not as its argument") {
-        CHECK(injection_warning(parse({"q", "sh", "-c", "echo {}"})).find("inject code") !=
+        CHECK(command_warnings(parse({"q", "sh", "-c", "echo {}"})).at(0).find("inject code") !=
               std::string::npos);
         CHECK_FALSE(
-            injection_warning(parse({"-I", "%", "q", "env", "bash", "-ec", "echo %"})).empty());
-        CHECK(injection_warning(parse({"q", "sh", "-c", "echo \"$1\" >{id}", "sh", "{}"})).empty());
+            command_warnings(parse({"-I", "%", "q", "env", "bash", "-ec", "echo %"})).empty());
+        CHECK(command_warnings(parse({"q", "sh", "-c", "echo \"$1\" >{id}", "sh", "{}"})).empty());
     }
 
     TEST_CASE("the placeholder of the body") {
