@@ -34,9 +34,9 @@ taskwire_add_folder(common/io
     USES taskwire::client taskwire_fmt)
 taskwire_add_folder(common/process
     SOURCES answer_scanner.cpp body_file.cpp child.cpp child_ending.cpp command.cpp descendants.cpp
-        environment.cpp guard.cpp input_file.cpp input_pipe.cpp interpreter.cpp launch.cpp
-        line_merger.cpp output_pipe.cpp session.cpp session_probe.cpp spawn.cpp temporary_folder.cpp
-        unheard_output.cpp
+        environment.cpp error_line.cpp guard.cpp input_file.cpp input_pipe.cpp interpreter.cpp
+        launch.cpp line_merger.cpp output_pipe.cpp session.cpp session_probe.cpp spawn.cpp
+        temporary_folder.cpp unheard_output.cpp
     USES taskwire_tools_io)
 taskwire_add_folder(common/health
     SOURCES address.cpp server.cpp service_manager.cpp

@@ -76,6 +76,7 @@ add_suite(commands/worker/option_combinations extra BROKER EVERY_VERSION_IF_LONG
 add_suite(commands/worker/output_modes_and_json_log extra BROKER)
 add_suite(commands/worker/queues_rate_and_batches default BROKER EVERY_VERSION_IF_LONG MAIN_SUITE)
 add_suite(commands/worker/reconnect extra OWN_BROKER EVERY_VERSION PROGRAMS taskwire_fault_proxy)
+add_suite(commands/worker/recorded_error extra BROKER)
 add_suite(commands/worker/reply_and_then default BROKER EVERY_VERSION MAIN_SUITE)
 add_suite(commands/worker/retries default BROKER EVERY_VERSION)
 add_suite(commands/worker/running_tasks default BROKER EVERY_VERSION_IF_LONG MAIN_SUITE)

@@ -73,7 +73,7 @@ struct child_result {
     std::chrono::milliseconds timeout{0}; // if it has timed out
     std::chrono::milliseconds wall_time{0};
     std::string stderr_tail = {};      // the last 4 KiB
-    std::string stderr_last_line = {}; // the last non-empty one, without its newline
+    std::string stderr_last_line = {}; // see error_line()
     bool output_abandoned = false;     // a descendant still held the pipes after pipe_grace
 };
 

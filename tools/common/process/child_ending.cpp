@@ -1,5 +1,6 @@
 #include <common/process/child_process.hpp>
 
+#include <common/process/error_line.hpp>
 #include <common/process/interpreter.hpp>
 #include <common/process/session.hpp>
 
@@ -191,7 +192,7 @@ void child::process::tell() {
     wait_timer_.cancel();
     stop_timer_.cancel();
     result_.stderr_tail = err_.take_tail();
-    result_.stderr_last_line = last_line(result_.stderr_tail);
+    result_.stderr_last_line = error_line(result_.stderr_tail);
     std::exchange(done_, nullptr)(result_);
 }
 

@@ -6,6 +6,7 @@
 #include <commands/worker/runners/verdict.hpp>
 #include <common/process/descendants.hpp>
 #include <common/process/environment.hpp>
+#include <common/process/error_line.hpp>
 #include <common/process/session_probe.hpp>
 #include <common/units/duration.hpp>
 #include <common/units/size.hpp>
@@ -89,7 +90,7 @@ void child_slot::execute(const child_action::end_run& request) {
     child_result end = request.fault ? child_end_ : child_result{};
     end.wall_time = request.wall_time;
     end.stderr_tail = stderr_tail_.take();
-    end.stderr_last_line = last_line(end.stderr_tail);
+    end.stderr_last_line = error_line(end.stderr_tail);
     if (request.fault && !run_->diagnosis.empty())
         end.stderr_last_line = run_->diagnosis;
     const child_answer answer = std::exchange(run_->answer, {}).value_or(child_answer{});
