@@ -312,7 +312,7 @@ asio::awaitable<std::optional<advice>> driver::publish_due_runs(const std::strin
         // await_leader() publishes a marker message. Skip it during repeated failures, or markers
         // would pile up in the state queue.
         if (work.problem.empty())
-            co_await work.active->await_leader();
+            co_await work.active->await_leader(work.is_new && !work.has_history);
         work.is_prepared = true;
     }
     const bool will_retry = work.backoff == 0s && has_entries;
@@ -325,9 +325,10 @@ asio::awaitable<std::optional<advice>> driver::publish_due_runs(const std::strin
         co_await correct_clock(*work.active);
     if (stop_deadline_ || clock_.has_stepped())
         co_return std::nullopt;
+    const instant now = corrected_time();
     if (shared.revision == 0)
-        report_missing_history(queue, work);
-    turn_plan plan = work.runs.plan(shared, corrected_time());
+        co_await report_missing_history(queue, work);
+    turn_plan plan = work.runs.plan(shared, now);
     std::optional<advice> problem = co_await work.active->publish(plan, options_.ttl);
     run_log_.on_published(plan);
     work.runs.record(plan, shared);
@@ -339,13 +340,20 @@ asio::awaitable<std::optional<advice>> driver::publish_due_runs(const std::strin
     co_return problem;
 }
 
-/// Warns that the history is missing, unless this scheduler has just created the state queue. A
+/// Warns that the history is missing, unless a scheduler has just created the state queue. A
 /// policy can expire the history without a trace, and no queue argument overrides such a policy.
-void driver::report_missing_history(const std::string& queue, const lane& work) {
+asio::awaitable<void> driver::report_missing_history(const std::string& queue, const lane& work) {
     const std::string state_queue = schedule_queue_of(queue);
     if (work.is_new && !work.has_history)
-        return log_.info(
+        co_return log_.info(
             fmt::format("created queue '{}'; its entries start from now", state_queue));
+    if (!work.has_history) {
+        const bool is_new = co_await work.active->await_creator(creator_wait_);
+        if (is_new)
+            co_return log_.info(
+                fmt::format("queue '{}' is new; its entries start from now", state_queue));
+        creator_wait_ = 0s;
+    }
     const std::string problem =
         work.has_history ? fmt::format("the state in queue '{}' was deleted or has expired; "
                                        "continuing from this scheduler's last run",

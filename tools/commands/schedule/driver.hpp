@@ -63,7 +63,7 @@ class driver {
     void start_turns();
     asio::awaitable<void> run_turn(std::string queue, lane& work);
     asio::awaitable<std::optional<advice>> publish_due_runs(const std::string& queue, lane& work);
-    void report_missing_history(const std::string& queue, const lane& work);
+    asio::awaitable<void> report_missing_history(const std::string& queue, const lane& work);
     std::string policy_for(const std::string& state_queue) const;
     void on_turn_failed(lane& work, const advice& problem);
 
@@ -99,6 +99,9 @@ class driver {
     /// True once a turn has stored a history. Before that, a configuration error can end the
     /// program.
     bool has_had_turn_ = false;
+    /// How long to wait for the creator of an empty state queue. It is 0 after one wait in vain,
+    /// so that many such queues do not delay the start.
+    std::chrono::seconds creator_wait_{1};
     bool has_reload_failed_ = false;
     bool is_closed_ = false;
     exit_code status_ = exit_code::ok;

@@ -19,6 +19,8 @@ namespace {
 // The types of the messages in a state queue.
 constexpr std::string_view history_type = "taskwire.schedule.history";
 constexpr std::string_view marker_type = "taskwire.schedule.marker";
+/// The body of the first marker from the scheduler that has created the state queue.
+constexpr const char* creator_marker = "created";
 
 constexpr std::chrono::seconds marker_wait_max{10};
 constexpr std::chrono::seconds dead_letter_wait_max{5};
@@ -104,11 +106,12 @@ asio::awaitable<void> turn::declare_state_queue(bool exists) {
 /// Publishes markers until the state queue confirms one. RabbitMQ 3.10 confirms a second
 /// declaration of a quorum queue before the queue has started. Until the queue has started, it
 /// nacks messages, and subscribing to it makes the broker close the connection.
-asio::awaitable<void> turn::await_leader() {
+asio::awaitable<void> turn::await_leader(bool is_creator) {
+    const std::string body = is_creator ? creator_marker : "";
     const auto deadline = std::chrono::steady_clock::now() + leader_wait_max;
     wake_up pause(broker_.get_executor());
     for (;;) {
-        const publish_outcome outcome = co_await try_append(marker_type, std::string());
+        const publish_outcome outcome = co_await try_append(marker_type, body);
         if (outcome.confirmed())
             co_return;
         if (outcome.what() != publish_outcome::kind::nacked ||
@@ -165,6 +168,15 @@ asio::awaitable<std::optional<clock_reading>> turn::read_clock() {
     co_return clock_reading{before, stamp, current_time()};
 }
 
+asio::awaitable<bool> turn::await_creator(std::chrono::seconds wait_max) {
+    if (!has_met_creator_) {
+        std::optional<delivery> marker = co_await read_up_to(creator_marker, wait_max);
+        if (marker)
+            co_await take(std::move(*marker));
+    }
+    co_return has_met_creator_;
+}
+
 /// Appends a marker, takes all messages before it, and returns the marker.
 asio::awaitable<delivery> turn::read_to_end() {
     const std::string nonce = uuid_source().next();
@@ -193,6 +205,7 @@ asio::awaitable<std::optional<delivery>> turn::read_up_to(std::string nonce,
 
 asio::awaitable<void> turn::take(delivery message) {
     if (message.properties().type == marker_type) {
+        has_met_creator_ = has_met_creator_ || message.body() == creator_marker;
         co_await consumer_.ack(message); // a backlog of markers must not use up the prefetch
         co_return;
     }

@@ -32,14 +32,18 @@ class turn {
     asio::awaitable<bool> prepare_queues(const shared_options& options, reporter& log);
     /// Returns whether the state queue exists. Throws if an existing queue has the wrong arguments.
     asio::awaitable<bool> find_state_queue();
-    /// Waits for a state queue that another scheduler may still be creating.
-    asio::awaitable<void> await_leader();
+    /// Waits for a state queue that another scheduler may still be creating. With `is_creator`,
+    /// tells the other schedulers that the queue is new.
+    asio::awaitable<void> await_leader(bool is_creator);
 
     /// Waits for the turn, and returns the history.
     asio::awaitable<history> acquire(std::chrono::seconds wait_max);
     /// Reads the broker's clock from a dead-lettered marker message. Returns nothing if the marker
     /// does not come back in time.
     asio::awaitable<std::optional<clock_reading>> read_clock();
+    /// Returns true if another scheduler reports within `wait_max` that it has created the state
+    /// queue. The creator does not always get the first turn. Call this after acquire().
+    asio::awaitable<bool> await_creator(std::chrono::seconds wait_max);
     /// Publishes runs until one fails or the turn's time is up, and counts the confirmed runs in
     /// entry_plan::confirmed. Returns the failure, if any.
     asio::awaitable<std::optional<advice>> publish(turn_plan& plan,
@@ -78,6 +82,7 @@ class turn {
     asio::cancellation_signal abort_open_; // cancels the opening of the consumer
     delivery_id last_read_;
     history latest_;
+    bool has_met_creator_ = false;
     bool is_revoked_ = false;
     bool was_nacked_ = false;
     bool has_unrecorded_runs_ = false;

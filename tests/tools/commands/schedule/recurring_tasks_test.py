@@ -9,6 +9,7 @@ import signal
 import socket
 import struct
 import subprocess
+import threading
 import time
 
 import pika
@@ -16,8 +17,10 @@ import pika
 import worker_support
 from admin_support import AdminCase
 from fake_time import with_faketime
-from harness.paths import SOURCE
+from harness.paths import SOURCE, TASKWIRE
 from harness.process import spawn
+from method_proxy import MethodProxy
+from scripted_broker import CONSUME
 from worker_support import PATIENCE_S, until
 
 UNIT = SOURCE / "tools/packaging/taskwire-schedule.service"
@@ -133,6 +136,16 @@ class Schedule(AdminCase):
         self.channel.queue_declare(self.state, durable=True,
                                    arguments=json.loads(definitions)["queues"][-1]["arguments"])
         self.assertIn("set_policy", self.hear(self.schedule("-q"), "holds no state"))
+
+    def test_a_scheduler_that_overtakes_the_creator_of_the_state_does_not_warn(self):
+        proxy = MethodProxy(self.broker)
+        self.addCleanup(proxy.stop)
+        is_overtaken = threading.Event()
+        self.addCleanup(is_overtaken.set)
+        proxy.refuses = lambda method_id, _: method_id == CONSUME and is_overtaken.wait()
+        self.launch([TASKWIRE, "schedule", "--url", proxy.url, "--create", "@every 1s", self.queue, "tick"])
+        until(lambda: self.exists(self.state), "the state queue")
+        self.assertIn("is new", self.hear(self.schedule(), "start from now"))
 
     def test_topology_lists_the_state_if_it_exists_or_is_asked_for(self):
         self.assertRegex(self.taskwire("topology", "--schedule", self.queue)[0], r"\.schedule +missing")
