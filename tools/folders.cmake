@@ -49,7 +49,8 @@ taskwire_add_folder(common/console
 taskwire_add_folder(common/cli
     SOURCES command_line.cpp config_file.cpp console.cpp foreign_options.cpp help.cpp hide_urls.cpp
         log_record.cpp mistakes.cpp nearest_name.cpp option.cpp option_sources.cpp option_value.cpp
-        program.cpp selection_options.cpp shared_options.cpp shell_word.cpp text_file.cpp
+        program.cpp selection_options.cpp shared_options.cpp shell_word.cpp suggested_command.cpp
+        text_file.cpp
     USES taskwire_tools_console taskwire_tools_task_format)
 target_include_directories(taskwire_tools_cli SYSTEM PRIVATE ${TASKWIRE_CLI11_INCLUDE_DIR})
 target_compile_definitions(taskwire_tools_cli PRIVATE TASKWIRE_VERSION="${PROJECT_VERSION}")

@@ -27,6 +27,7 @@ add_suite(main/password_masking default)
 add_suite(main/subcommands_and_help fast)
 
 add_suite(commands/beside_live_workers extra BROKER EVERY_VERSION)
+add_suite(commands/first_mistakes default BROKER)
 if(TARGET taskwire_example_submit_tasks)
     add_suite(commands/library_interop extra BROKER EVERY_VERSION
         PROGRAMS taskwire_example_submit_tasks)

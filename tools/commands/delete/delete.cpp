@@ -1,6 +1,7 @@
 #include <commands/delete/delete.hpp>
 
 #include <commands/delete/state_queues.hpp>
+#include <common/cli/suggested_command.hpp>
 #include <common/cli/takes.hpp>
 #include <common/task_format/format.hpp>
 #include <common/task_format/task_parser.hpp>
@@ -269,10 +270,10 @@ asio::awaitable<int> delete_failed_queue(session& session, control_channel& cont
     }
     const auto remaining = co_await read_counts(control, name);
     if (counts.kept > 0 || (remaining && (remaining->ready > 0 || remaining->consumers > 0)))
-        session.log().warning(
-            fmt::format("'{}' stays, because it has a reader, or tasks that may "
-                        "belong to other queues; to remove it: taskwire delete {}",
-                        name, shell_operands({name})));
+        session.log().warning(fmt::format("'{}' stays, because it has a reader, or tasks that may "
+                                          "belong to other queues; to remove it: {}",
+                                          name,
+                                          suggested_command("delete", shell_operands({name}))));
     else
         co_await delete_one(control, name);
     co_return to_int(exit_code::ok);

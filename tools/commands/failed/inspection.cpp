@@ -2,6 +2,7 @@
 
 #include <commands/failed/copies.hpp>
 #include <commands/failed/listing.hpp>
+#include <common/cli/suggested_command.hpp>
 #include <common/io/confirmation.hpp>
 #include <common/task_format/format.hpp>
 #include <common/task_format/task_copy.hpp>
@@ -185,10 +186,27 @@ asio::awaitable<void> inspection::explain_missing_queue() {
     const bool has_worked = co_await may_exist(client_, options_.queue);
     if (has_worked && options_.failed_queue == failed_queue_of(options_.queue)) {
         has_looked_ = true;
+        co_await suggest_failed_queue_option();
         co_return;
     }
     const std::string& name = has_worked ? options_.failed_queue : options_.queue;
     fail(missing_queue(name));
+}
+
+/// The user may have named another application's dead-letter queue. Only reading it would tell.
+asio::awaitable<void> inspection::suggest_failed_queue_option() {
+    try {
+        const auto ready = co_await count_ready(client_, options_.queue);
+        if (ready > 0U)
+            say_.info(fmt::format(
+                "'{}' does not exist; if '{}' itself holds the dead letters of a QUEUE, see: {}",
+                options_.failed_queue, options_.queue,
+                suggested_command("failed",
+                                  "--failed-queue=" + shell_word(options_.queue) + " QUEUE")));
+    } catch (const error& fault) {
+        say_.detail(
+            fmt::format("cannot count the tasks in '{}': {}", options_.queue, fault.what()));
+    }
 }
 
 /// Asks before all tasks are deleted.

@@ -31,6 +31,7 @@ class inspection {
     browse::pass_plan make_plan(const broker_version& version);
     asio::awaitable<void> treat_candidates();
     asio::awaitable<void> explain_missing_queue();
+    asio::awaitable<void> suggest_failed_queue_option();
     asio::awaitable<bool> is_wanted();
     asio::awaitable<void> count_waiting();
     asio::awaitable<void> consider(browse::read_task task);

@@ -1,6 +1,7 @@
 #include <commands/failed/result.hpp>
 
 #include <common/cli/shell_word.hpp>
+#include <common/cli/suggested_command.hpp>
 #include <common/units/number.hpp>
 
 #include <fmt/format.h>
@@ -50,8 +51,9 @@ std::vector<std::string> render_hints(const inspection_result& result,
             continue;
         }
         hints.push_back(fmt::format(
-            "skipped {} of queue '{}'; see: taskwire failed --failed-queue={} {}",
-            count_tasks(count), queue, shell_word(options.failed_queue), shell_operands({queue})));
+            "skipped {} of queue '{}'; see: {}", count_tasks(count), queue,
+            suggested_command("failed", "--failed-queue=" + shell_word(options.failed_queue) + " " +
+                                            shell_operands({queue}))));
     }
     if (unnamed > 0)
         hints.push_back(fmt::format("skipped {} of other queues", count_tasks(unnamed)));

@@ -66,6 +66,8 @@ class mover {
         if (options_.shared.create)
             new_type = options_.shared.type;
         const client source = co_await session_.pool().open_main();
+        if (new_type)
+            co_await require_source(source);
         try {
             co_await target_.open(new_type, options_.has_target_broker() ? nullptr : reader_.api(),
                                   from_);
@@ -106,6 +108,17 @@ class mover {
 
   private:
     bool wants_more() const { return !problem_ && search_.found_count() != options_.count; }
+
+    /// A mistyped source must not leave a new target behind. With --retries, the source may be the
+    /// very queue that is to be created.
+    asio::awaitable<void> require_source(client source) {
+        if ((options_.takes_retries && from_ == target_.name()) ||
+            refusal_may_overflow(from_, session_.broker(), not_found_text_size))
+            co_return;
+        const bool exists = co_await may_exist(source, from_);
+        if (!exists)
+            throw advice_error(missing_queue(from_));
+    }
 
     asio::awaitable<int> read_sources(client source) {
         std::vector<std::string> queues(1, from_);

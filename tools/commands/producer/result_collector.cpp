@@ -2,6 +2,7 @@
 
 #include <commands/producer/results.hpp>
 #include <common/cli/shell_word.hpp>
+#include <common/cli/suggested_command.hpp>
 #include <common/console/progress.hpp>
 #include <common/io/escalate.hpp>
 #include <common/task_format/format.hpp>
@@ -33,19 +34,15 @@ std::uint64_t number_of(const delivery& reply) {
 }
 
 /// Returns the end of a hint: the `taskwire cancel` command for this run's tasks. The command comes
-/// last so that it can be pasted, and omits --url because a URL may contain a password.
+/// last so that it can be pasted.
 std::string describe_cancel(const producer_options& options,
                             const std::set<std::string>& reply_queues) {
-    const shared_options& shared = options.shared;
-    std::string text = shared.urls.empty() ? "" : " (add your --url)";
-    text += ": taskwire cancel";
-    if (!shared.config.empty())
-        text += " --config " + shell_word(shared.config);
-    if (!shared.url_file.empty())
-        text += " --url-file " + shell_word(shared.url_file);
+    std::string arguments;
     for (const std::string& each : reply_queues)
-        text += " --reply-to=" + shell_word(each);
-    return text + " " + (options.exchange ? "QUEUE" : shell_operands({options.queue}));
+        arguments += "--reply-to=" + shell_word(each) + " ";
+    arguments += options.exchange ? "QUEUE" : shell_operands({options.queue});
+    return (options.shared.has_own_url ? " (add your --url): " : ": ") +
+           command_without_url("cancel", arguments);
 }
 
 } // namespace

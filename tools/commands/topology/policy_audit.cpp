@@ -1,6 +1,7 @@
 #include <commands/topology/policy_audit.hpp>
 
 #include <common/cli/shell_word.hpp>
+#include <common/cli/suggested_command.hpp>
 #include <common/encoding/table_json.hpp>
 #include <queues/broker/policy.hpp>
 #include <queues/broker/related_queues.hpp>
@@ -164,8 +165,9 @@ std::string command_to_set(const policy& wanted, const std::string& vhost) {
 /// finding comes from a queue argument or an operator policy.
 std::string other_fix(const cause& found, const policy& safe, const std::string& vhost) {
     if (found.setting.source == nullptr)
-        return fmt::format("taskwire move --create {}  # then use that queue instead",
-                           shell_operands({found.queue, found.queue + "-new"}));
+        return suggested_command("move", "--create " +
+                                             shell_operands({found.queue, found.queue + "-new"})) +
+               "  # then use that queue instead";
     policy narrowed = *found.setting.source;
     narrowed.pattern = fmt::format("^(?!{}).*(?:{})", safe.pattern, narrowed.pattern);
     return command_to_set(narrowed, vhost) + "  # exempts these queues; or ask your provider";

@@ -1,5 +1,6 @@
 #include <commands/wait/wait.hpp>
 
+#include <common/cli/suggested_command.hpp>
 #include <common/cli/takes.hpp>
 #include <queues/admin/session.hpp>
 #include <queues/stats/completion.hpp>
@@ -208,7 +209,7 @@ class waiter {
                                                : "--failed-queue=" + shell_word(name) + " ";
                 session_.log().error(
                     fmt::format("'{}' holds {}", name, stats::count_of(count, "failed task")),
-                    "see: taskwire failed " + option + shell_operands({each.queue}));
+                    "see: " + suggested_command("failed", option + shell_operands({each.queue})));
                 result = exit_code::failed_tasks;
             }
         }

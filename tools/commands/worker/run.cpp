@@ -6,10 +6,13 @@
 #include <commands/worker/report/event_json.hpp>
 #include <commands/worker/worker.hpp>
 #include <common/cli/console.hpp>
+#include <common/cli/shell_word.hpp>
 #include <common/cli/usage_error.hpp>
 #include <common/io/descriptor.hpp>
+#include <common/process/command.hpp>
 #include <common/process/descendants.hpp>
 #include <common/process/environment.hpp>
+#include <common/process/interpreter.hpp>
 
 #include <fmt/format.h>
 
@@ -37,12 +40,25 @@ void refuse_late_subcommand(const std::string& queue, const std::vector<std::str
     }
 }
 
+std::string remedy_for_file(const std::string& path) {
+    if (interpreter_of(path).ends_with('\r'))
+        return R"(the script has CRLF line ends; to convert them: sed -i 's/\r$//' )" +
+               shell_operands({path});
+    if (::access(path.c_str(), X_OK) != 0)
+        return "make the file executable: chmod +x " + shell_operands({path});
+    return "check the file's #! line";
+}
+
 std::string remedy_for_command(const worker_options& options) {
     const std::string& program = options.command.front();
     std::error_code missing;
-    if (program.find('/') != std::string::npos &&
-        std::filesystem::is_regular_file(program, missing))
-        return "check that the file is executable (chmod +x), and its #! line";
+    for (const std::string& path : paths_of(options.command, child_environment(environ, {})))
+        if (std::filesystem::is_regular_file(path, missing))
+            return remedy_for_file(path);
+    if (std::filesystem::is_regular_file(program, missing))
+        return "a COMMAND without a slash is looked up in $PATH; for the file in this directory, "
+               "write " +
+               shell_word("./" + program);
     if (program.find('{') != std::string::npos)
         return "placeholders are replaced only in the arguments of COMMAND";
     if (program.find(' ') != std::string::npos)

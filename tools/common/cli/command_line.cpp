@@ -268,6 +268,9 @@ command_line parse_command_line(const command_table& table,
     fill.fill_from(read_environment(table));
     if (given_options(app).contains("--config"))
         fill.fill_from(read_config(table, app.get_option("--config")->results().back(), warnings));
+    if (table.has_own_url != nullptr)
+        *table.has_own_url =
+            given_options(app).contains("--url") && !fill.inherited().contains("--url");
     return {.operands = operands_of(app),
             .given = given_options(app),
             .typed = typed,

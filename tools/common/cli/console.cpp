@@ -1,5 +1,7 @@
 #include <common/cli/console.hpp>
 
+#include <common/cli/suggested_command.hpp>
+
 #include <pthread.h>
 #include <unistd.h>
 
@@ -36,6 +38,7 @@ console::console(const char* tool, const shared_options& options, const connect_
       screen(examine_terminal(STDERR_FILENO, options.color)),
       line(STDERR_FILENO, format == nullptr && wants_line(options, screen)),
       says(tool, line, options.quiet > 0 ? -1 : options.verbose, screen.color, format) {
+    remember_connection_options(options);
     check_threads();
     line.attach(io.get_executor());
     for (const std::string& each : options.warnings)

@@ -84,6 +84,8 @@ struct command_table {
     bool ends_with_command = false;
     /// Options that only the command line sets, because such a setting is meant for another tool.
     std::set<std::string> typed_only = {};
+    /// If not null, receives shared_options::has_own_url.
+    bool* has_own_url = nullptr;
 
     /// "taskwire worker"
     std::string command() const { return name.empty() ? "taskwire" : "taskwire " + name; }

@@ -187,6 +187,7 @@ binding parse_binding(std::string text) {
 
 void add_shared_options(command_table& to, shared_options& options, const shared_choice& which) {
     to.groups.push_back(connection_options(options));
+    to.has_own_url = &options.has_own_url;
     option_group queue{"Queue", {}};
     if (which.reconnect) {
         to.groups.back().options.push_back(

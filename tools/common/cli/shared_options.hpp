@@ -41,6 +41,8 @@ struct shared_options {
     /// About what may have been meant otherwise; for the console, which prints them first.
     std::vector<std::string> warnings;
     std::vector<std::string> bind; // as typed: see bindings_of()
+    /// --url was typed or is in a section of the file, so other subcommands may not find it.
+    bool has_own_url = false;
 };
 
 /// A queue gets what is published to `exchange` with a routing key that matches `key`.

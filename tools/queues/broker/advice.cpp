@@ -1,5 +1,6 @@
 #include <queues/broker/advice.hpp>
 
+#include <common/cli/suggested_command.hpp>
 #include <common/units/duration.hpp>
 #include <common/units/size.hpp>
 #include <queues/broker/errors.hpp>
@@ -33,9 +34,10 @@ advice on_queue_limit(const refusal_details& found, const advice_context& contex
                      : std::string{"cluster_queue_limit in rabbitmq.conf"};
     return {fmt::format("cannot create queue '{}': {} may have no more than {}", found.name, where,
                         limit),
-            fmt::format("delete unused queues (for retry queues: taskwire topology --prune {}), or "
+            fmt::format("delete unused queues (for retry queues: {}), or "
                         "raise the limit: {}",
-                        shell_operands({context.queue}), raise),
+                        suggested_command("topology", "--prune " + shell_operands({context.queue})),
+                        raise),
             exit_code::configuration};
 }
 
@@ -78,9 +80,9 @@ std::optional<advice> on_refused_request(const refusal_details& found,
     case refusal_kind::no_queue:
         return advice{
             fmt::format("queue '{}' does not exist", name),
-            fmt::format(
-                "start a worker first, or create it: taskwire producer --create {} </dev/null",
-                shell_operands({name})),
+            fmt::format("start a worker first, or create it: {}",
+                        suggested_command("producer",
+                                          "--create " + shell_operands({name}) + " </dev/null")),
             exit_code::configuration};
     case refusal_kind::no_exchange:
         return advice{fmt::format("exchange '{}' does not exist", name),
@@ -307,7 +309,7 @@ advice on_our_code(errc code, std::string_view text, const advice_context& conte
 advice on_system_code(std::error_code code, const advice_context& context) {
     if (code == asio::error::connection_refused)
         return {fmt::format("no broker at {}", context.hosts),
-                "is it running? set --url or $AMQP_URL", exit_code::unavailable};
+                "is RabbitMQ running? set --url or $AMQP_URL", exit_code::unavailable};
     if (code == asio::error::host_not_found || code == asio::error::no_data ||
         code == asio::error::host_not_found_try_again)
         return {fmt::format("cannot resolve the host name in {}", context.hosts),
@@ -377,6 +379,12 @@ advice advise(const close_reason& why, const advice_context& context) {
 advice missing_queue(const std::string& queue) {
     return {fmt::format("queue '{}' does not exist", queue),
             "check the name, and the vhost in the URL", exit_code::configuration};
+}
+
+std::string describe_new_queue(const std::string& queue, const std::string& failed_queue) {
+    return fmt::format("created queue '{0}', and '{1}' for tasks that fail; other clients must "
+                       "declare '{0}' passively, or not at all",
+                       queue, failed_queue);
 }
 
 std::string describe_blocked(bool blocked, std::string_view reason) {

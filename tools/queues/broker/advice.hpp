@@ -37,6 +37,9 @@ advice advise(const error& fault, const advice_context& context);
 advice advise(const close_reason& why, const advice_context& context);
 advice missing_queue(const std::string& queue);
 
+/// Reports a work queue that a worker has created. A declaration without its arguments fails.
+std::string describe_new_queue(const std::string& queue, const std::string& failed_queue);
+
 /// `broker paused publishers: low on memory; waiting`, or that publishing goes on.
 std::string describe_blocked(bool blocked, std::string_view reason);
 

@@ -65,10 +65,14 @@ void connection_watch::on(const client_event::waiting& event) {
     const std::string problem = explain_outage(event.why, context_);
     const bool is_new_refusal =
         proto::is_fatal(event.why.code) && std::exchange(refusal_, problem) != problem;
+    const bool is_first_attempt = !is_told_ && loss_count_ == 0;
     if (!std::exchange(is_told_, true) || (is_new_refusal && !is_quiet_))
         say_.warning(fmt::format("{}; trying again{}", problem, for_how_long()));
     else
         say_.detail(fmt::format("{}; next attempt in {}", problem, format_duration(event.pause)));
+    if (const std::string remedy = advise(event.why, context_).remedy;
+        is_first_attempt && !remedy.empty())
+        say_.info(remedy);
 }
 
 void connection_watch::on(const client_event::recovered& event) {

@@ -1,6 +1,7 @@
 #include <queues/broker/high_priority_retries.hpp>
 
 #include <common/cli/shell_word.hpp>
+#include <common/cli/suggested_command.hpp>
 #include <queues/broker/queue_stats.hpp>
 #include <queues/broker/queues.hpp>
 
@@ -46,8 +47,9 @@ asio::awaitable<bool> high_priority_retries::provide(Connection& connection, bro
                                                      std::chrono::milliseconds time) {
     if (!needs_high_priority_retry_queues(version))
         co_return false;
-    std::string remedy = fmt::format("to see what is missing: taskwire topology --priorities {}",
-                                     shell_operands({queue_}));
+    std::string remedy =
+        fmt::format("to see what is missing: {}",
+                    suggested_command("topology", "--priorities " + shell_operands({queue_})));
     try {
         const planned_queue plan = plan_retry_queue(queue_, time, retry_priority::high);
         const bool is_usable = co_await find_or_declare(connection, plan, may_create_);

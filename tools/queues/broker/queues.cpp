@@ -218,6 +218,9 @@ queue_answer explain(const error& fault, const std::string& queue, bool is_zero,
         return queue_counts{0, 0, true};
     if (is_zero && fault.code() == reply_code::access_refused)
         return queue_counts{0, 0, false};
+    if (is_zero && fault.code() == reply_code::not_implemented) // only streams lack basic.get
+        return no_count{
+            fmt::format("'{}' is a stream; tasks need a quorum or a classic queue", queue)};
     if (is_zero)
         return no_count{fmt::format(
             "queue '{}' has no responsive leader; see rabbitmq-queues quorum_status {} {}", queue,

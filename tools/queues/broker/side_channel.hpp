@@ -21,6 +21,8 @@ inline constexpr std::size_t refusal_text_size_max = 255;
 /// Source: RabbitMQ, rabbit_binary_generator.erl, amqp_exception_explanation/2.
 bool refusal_may_overflow(std::string_view name, const connect_options& broker,
                           std::size_t other_size = refusal_text_size_max);
+/// The `other_size` of NOT_FOUND.
+inline constexpr std::size_t not_found_text_size = 40;
 
 /// Sends requests about queues and exchanges. It uses either a dedicated channel, which the first
 /// refusal closes, or the shared control channel.

@@ -61,8 +61,7 @@ asio::awaitable<pass_end> queue_pass::run(client main_client, pass_plan plan) {
 }
 
 asio::awaitable<pass_end> queue_pass::prepare() {
-    constexpr std::size_t not_found_size = 40; // the NOT_FOUND text without queue and vhost
-    if (refusal_may_overflow(plan_.queue, copies_.broker(), not_found_size)) {
+    if (refusal_may_overflow(plan_.queue, copies_.broker(), not_found_text_size)) {
         const auto counts = co_await read_counts(copies_, plan_.queue);
         if (!counts)
             co_return pass_end::no_such_queue;

@@ -1,6 +1,7 @@
 #include <queues/stats/completion.hpp>
 
 #include <common/cli/shell_word.hpp>
+#include <common/cli/suggested_command.hpp>
 #include <queues/stats/status_text.hpp>
 
 #include <fmt/format.h>
@@ -52,8 +53,8 @@ std::string why_stalled(const queue_status& status) {
     if (status.ready.value_or(0) + status.waiting.value_or(0) == 0)
         return {};
     if (status.is_paused == true)
-        return fmt::format("'{}' is paused; waiting for: taskwire resume {}", status.queue,
-                           shell_operands({status.queue}));
+        return fmt::format("'{}' is paused; waiting for: {}", status.queue,
+                           suggested_command("resume", shell_operands({status.queue})));
     if (status.workers.empty() && status.consumers == 0U && status.silent_workers.value_or(0) == 0)
         return fmt::format("no worker is taking tasks from '{}'; waiting for one", status.queue);
     return {};

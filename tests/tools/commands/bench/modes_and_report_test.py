@@ -301,7 +301,7 @@ class BenchTest(unittest.TestCase):
         out, err = bench("both", "-u", f"amqp://127.0.0.1:{port}", expect=69)
         self.assertEqual(out, "")
         self.assertEqual(err, f"taskwire-bench: no broker at 127.0.0.1:{port}\n"
-                              "  is it running? set --url or $AMQP_URL\n")
+                              "  is RabbitMQ running? set --url or $AMQP_URL\n")
 
     def test_refused(self):
         address = URL.split("@")[1].rstrip("/")

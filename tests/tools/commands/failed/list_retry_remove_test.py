@@ -126,7 +126,7 @@ class Looking(FailedCase):
         self.declare_failed()
         self.publish_failed(2, **{"task-queue": "other"})
         hint = ("taskwire-worker: skipped 2 tasks of queue 'other'; see: taskwire failed "
-                f"--failed-queue={self.failed} other\n")
+                f"--failed-queue={self.failed} other  # add your --url\n")
         self.assertEqual(self.run_failed("ls"), (b"", f"{hint}0 of 2 tasks in {self.failed}\n"))
         self.assertEqual(self.run_failed("retry", "all")[1], f"{hint}0 retried\n")
         self.assertIn(hint, self.run_failed("show", "00000001", expect=1)[1])

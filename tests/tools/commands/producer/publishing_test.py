@@ -232,7 +232,7 @@ class ProducerTest(unittest.TestCase):
         self.assertEqual(done.stderr.decode(),
                          f"taskwire-producer: queue '{self.queue}' does not exist\n"
                          "  start a worker first, or create it: taskwire producer --create "
-                         f"{self.queue} </dev/null\n")
+                         f"{self.queue} </dev/null  # add your --url\n")
 
     def test_the_advised_command_works_whatever_the_name(self):
         for name in (f"-{self.queue}", f"it's \"${self.queue}\""):
@@ -310,7 +310,7 @@ class ProducerTest(unittest.TestCase):
         done = producer(self.queue, "x", url=f"amqp://127.0.0.1:{port}/")
         self.assertEqual(done.code, 69)
         self.assertEqual(done.stderr, f"taskwire-producer: no broker at 127.0.0.1:{port}\n"
-                                      "  is it running? set --url or $AMQP_URL\n")
+                                      "  is RabbitMQ running? set --url or $AMQP_URL\n")
 
     def test_a_queue_with_other_arguments_is_used_as_it_is(self):
         version = self.connection._impl.server_properties["version"]  # pika has no public name

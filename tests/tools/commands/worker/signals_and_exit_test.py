@@ -262,7 +262,7 @@ class Refusals(WorkerCase):
     def test_no_broker(self):
         err = self.refused("--reconnect", "no", self.queue, expect=69, url="amqp://127.0.0.1:1")
         self.assertEqual(err, "taskwire-worker: no broker at 127.0.0.1:1\n"
-                              "  is it running? set --url or $AMQP_URL\n")
+                              "  is RabbitMQ running? set --url or $AMQP_URL\n")
 
     def test_no_such_vhost(self):
         err = self.refused(self.queue, expect=77, url=f"{self.broker}nov")

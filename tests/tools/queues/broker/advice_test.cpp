@@ -192,7 +192,7 @@ TEST_CASE("words for a shell") {
 TEST_CASE("no broker, no host, no answer") {
     const auto refused = of(asio::error::connection_refused);
     CHECK(refused.problem == "no broker at mq1:5671");
-    CHECK(refused.remedy == "is it running? set --url or $AMQP_URL");
+    CHECK(refused.remedy == "is RabbitMQ running? set --url or $AMQP_URL");
     CHECK(to_int(refused.code) == 69);
     const auto short_of_files = of(asio::error::no_descriptors);
     CHECK(short_of_files.problem ==

@@ -119,8 +119,7 @@ asio::awaitable<setup_result> set_up(connections& over, work_queue& queue,
         co_await require_exchanges(on, bindings);
         co_await create_failed_queue(on, queue.failed);
         co_await create_work_queue(on, queue.name, options.shared.type, queue.failed);
-        say.info(fmt::format("created queue '{}', and '{}' for tasks that fail", queue.name,
-                             queue.failed));
+        say.info(describe_new_queue(queue.name, queue.failed));
     }
     queue.has_failed_queue = !is_there || dead_letters_to(found.arguments, queue.failed) ||
                              requires_failed_queue(options);

@@ -1,5 +1,6 @@
 #include <commands/worker/publish/copy_publisher.hpp>
 
+#include <common/cli/suggested_command.hpp>
 #include <common/io/host_name.hpp>
 #include <common/task_format/format.hpp>
 #include <common/task_format/task_parser.hpp>
@@ -122,12 +123,15 @@ publish_result copy_publisher::judge(const target& where, const publish_outcome&
     }
     tell(where, fmt::format("{} ({})", to_string(outcome.what()), outcome.text()));
     if (outcome.what() == publish_outcome::kind::nacked && where.to == place::failed_queue)
-        say_.warning_once(fmt::format("'{}' may have reached a max-length; if taskwire failed "
-                                      "lists fewer tasks, the rest have expired under a "
-                                      "message-ttl and are hidden; to free the queue within three "
-                                      "minutes: taskwire producer --create {} </dev/null",
-                                      queues_.failed,
-                                      shell_operands({queues_.failed + ".dropped"})));
+        say_.warning_once(fmt::format(
+            "'{}' may have reached a max-length; if taskwire failed "
+            "lists fewer tasks, the rest have expired under a "
+            "message-ttl and are hidden; to free the queue within three "
+            "minutes: {}",
+            queues_.failed,
+            suggested_command("producer", "--create " +
+                                              shell_operands({queues_.failed + ".dropped"}) +
+                                              " </dev/null")));
     return publish_result::failed;
 }
 
@@ -227,9 +231,9 @@ asio::awaitable<std::string> copy_publisher::declare_rung(std::chrono::milliseco
             throw;
         advice refusal = advise(fault, context(is_forbidden ? queue : queues_.work));
         if (is_forbidden)
-            refusal.remedy =
-                fmt::format("an administrator can declare it: see taskwire topology --print ctl {}",
-                            shell_operands({queues_.work}));
+            refusal.remedy = fmt::format(
+                "an administrator can declare it: see {}",
+                suggested_command("topology", "--print ctl " + shell_operands({queues_.work})));
         refused_.insert_or_assign(queue, refusal);
     }
     co_return std::string{};

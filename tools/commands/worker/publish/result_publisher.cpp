@@ -238,7 +238,7 @@ asio::awaitable<bool> result_publisher::ensure_next_queue() {
     const std::string failed_queue = failed_queue_of(queue);
     co_await create_failed_queue(control_, failed_queue);
     co_await declare(control_, plan_work_queue(queue, options_.shared.type, failed_queue));
-    log_.info(fmt::format("created queue '{}', and '{}' for tasks that fail", queue, failed_queue));
+    log_.info(describe_new_queue(queue, failed_queue));
     co_return true;
 }
 

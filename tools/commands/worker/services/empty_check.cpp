@@ -1,6 +1,7 @@
 #include <commands/worker/services/empty_check.hpp>
 
 #include <common/cli/shell_word.hpp>
+#include <common/cli/suggested_command.hpp>
 
 #include <fmt/format.h>
 
@@ -16,10 +17,11 @@ constexpr std::chrono::seconds sampling_lead{1};
 constexpr std::chrono::milliseconds sampling_pause{250};
 
 advice advise_on_check(const work_queue& queue, const error& refusal) {
-    return {"cannot check whether tasks are left: " + advise(refusal, queue.context).problem,
-            fmt::format("to print the required permissions: taskwire topology --print ctl {}",
-                        shell_operands({queue.name})),
-            exit_code::no_permission};
+    return {
+        "cannot check whether tasks are left: " + advise(refusal, queue.context).problem,
+        fmt::format("to print the required permissions: {}",
+                    suggested_command("topology", "--print ctl " + shell_operands({queue.name}))),
+        exit_code::no_permission};
 }
 
 } // namespace

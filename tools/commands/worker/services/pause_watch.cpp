@@ -1,6 +1,7 @@
 #include <commands/worker/services/pause_watch.hpp>
 
 #include <common/cli/shell_word.hpp>
+#include <common/cli/suggested_command.hpp>
 #include <queues/broker/pause_marker.hpp>
 
 #include <fmt/format.h>
@@ -133,8 +134,8 @@ asio::awaitable<bool> pause_watch::read() {
     if (has_marker && !is_paused()) {
         context_.intake.call(&scheduler::await_pause_check, queue_.number);
         co_await supervisor_.complete_traits(queue_.number); // before its consumers are cancelled
-        context_.log.info(fmt::format("queue '{}' is paused; to resume it: taskwire resume {}",
-                                      queue_.name, shell_operands({queue_.name})));
+        context_.log.info(fmt::format("queue '{}' is paused; to resume it: {}", queue_.name,
+                                      suggested_command("resume", shell_operands({queue_.name}))));
         supervisor_.warn_of_unknown_traits(queue_.number);
     } else if (!has_marker && is_paused()) {
         if (context_.pool.is_short_of_channels())

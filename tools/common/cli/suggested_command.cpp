@@ -1,0 +1,39 @@
+#include <common/cli/suggested_command.hpp>
+
+#include <common/cli/shared_options.hpp>
+#include <common/cli/shell_word.hpp>
+
+#include <fmt/format.h>
+
+#include <utility>
+
+namespace taskwire::tools {
+
+namespace {
+
+std::string repeated_options;
+bool asks_for_url = false;
+
+} // namespace
+
+void remember_connection_options(const shared_options& options) {
+    repeated_options = options.insecure ? " --insecure" : "";
+    for (const auto& [name, path] : {std::pair{"--config", options.config},
+                                     {"--url-file", options.url_file},
+                                     {"--cacert", options.cacert},
+                                     {"--cert", options.cert},
+                                     {"--key", options.key}})
+        if (!path.empty())
+            repeated_options += fmt::format(" {} {}", name, shell_word(path));
+    asks_for_url = options.has_own_url;
+}
+
+std::string command_without_url(std::string_view subcommand, std::string_view arguments) {
+    return fmt::format("taskwire {}{} {}", subcommand, repeated_options, arguments);
+}
+
+std::string suggested_command(std::string_view subcommand, std::string_view arguments) {
+    return command_without_url(subcommand, arguments) + (asks_for_url ? "  # add your --url" : "");
+}
+
+} // namespace taskwire::tools
