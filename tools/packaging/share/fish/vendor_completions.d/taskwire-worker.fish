@@ -1,10 +1,11 @@
 # Generated from the table of options by the target `manual`.
 complete -c taskwire-worker -n 'not __fish_seen_subcommand_from failed topology check' -n __fish_is_first_arg -f -a 'failed topology check'
 complete -c taskwire-worker -n 'not __fish_seen_subcommand_from failed topology check' -s j -l jobs -x -a 'auto' -d 'Run up to N commands at once'
-complete -c taskwire-worker -n 'not __fish_seen_subcommand_from failed topology check' -l shell -x -a '' -d 'Run LINE with the shell instead of a COMMAND'
+complete -c taskwire-worker -n 'not __fish_seen_subcommand_from failed topology check' -l shell -x -a '' -d 'Run LINE with /bin/sh instead of a COMMAND'
 complete -c taskwire-worker -n 'not __fish_seen_subcommand_from failed topology check' -l require-command -d 'Refuse to start without COMMAND or --shell'
 complete -c taskwire-worker -n 'not __fish_seen_subcommand_from failed topology check' -s I -l replace -x -a '' -d 'Placeholder for the body in ARGs'
 complete -c taskwire-worker -n 'not __fish_seen_subcommand_from failed topology check' -l final-newline -d 'Append a newline if the body lacks one'
+complete -c taskwire-worker -n 'not __fish_seen_subcommand_from failed topology check' -l no-stdin -d 'Give the command /dev/null as stdin, as xargs does'
 complete -c taskwire-worker -n 'not __fish_seen_subcommand_from failed topology check' -l pass-url -d 'Give the command the broker'\''s URL in $AMQP_URL'
 complete -c taskwire-worker -n 'not __fish_seen_subcommand_from failed topology check' -l timeout -x -a '' -d 'Fail a task that runs longer'
 complete -c taskwire-worker -n 'not __fish_seen_subcommand_from failed topology check' -l kill-after -x -a '' -d 'Time between TERM and KILL when a command is terminated'
