@@ -325,6 +325,15 @@ table table::readable_part(std::string_view bytes, std::size_t depth_max) {
 table& table::append(std::string_view name, const table_value& value) {
     if (name.size() > 255)
         throw std::system_error{errc::string_too_long, "a field name of a table"};
+    // A stream reads a number as an offset, and takes an age as text, in seconds above zero.
+    // Source: RabbitMQ, rabbit_stream_queue.erl, parse_offset_arg.
+    if (value.is_duration_ && (name == "x-stream-offset" || name == "x-max-age")) {
+        const field_value number{field_kind::int64, value.encoded().substr(1)};
+        if (const auto milliseconds = number.as_integer().value_or(0); milliseconds > 0)
+            return append(name, std::to_string((milliseconds - 1) / 1'000 + 1) + 's');
+        if (name == "x-stream-offset")
+            return append(name, "next");
+    }
     bytes_.append(1, static_cast<char>(static_cast<unsigned char>(name.size())));
     bytes_.append(name).append(value.encoded());
     return *this;

@@ -237,6 +237,10 @@ std::optional<T> field_value::as() const {
 
 namespace detail {
 
+template <class T>
+concept wide_character =
+    std::same_as<T, wchar_t> || std::same_as<T, char16_t> || std::same_as<T, char32_t>;
+
 template <class Rep, class Period>
 std::int64_t to_milliseconds(std::chrono::duration<Rep, Period> time) {
     const double count = std::chrono::duration<double, std::milli>{time}.count();
@@ -276,9 +280,12 @@ class table_value {
                     value)
         : table_value(std::uint64_t{value}) {}
     /// In milliseconds, rounded up: the unit of x-message-ttl, x-expires and x-consumer-timeout.
+    /// Under the names x-stream-offset and x-max-age, a table writes it as an age, such as "3600s".
     template <class Rep, class Period>
     table_value(std::chrono::duration<Rep, Period> time)
-        : table_value(detail::to_milliseconds(time)) {}
+        : table_value(detail::to_milliseconds(time)) {
+        is_duration_ = true;
+    }
     table_value(float value);
     table_value(double value);
     table_value(decimal value);
@@ -287,6 +294,17 @@ class table_value {
     table_value(std::string_view text);
     table_value(const char* text) : table_value(std::string_view{text}) {}
     table_value(const std::string& text) : table_value(std::string_view{text}) {}
+#if defined(__cpp_lib_char8_t)
+    table_value(std::u8string_view text)
+        : table_value(std::string_view{reinterpret_cast<const char*>(text.data()), text.size()}) {}
+    table_value(const char8_t* text) : table_value(std::u8string_view{text}) {}
+    table_value(const std::u8string& text) : table_value(std::u8string_view{text}) {}
+#endif
+    /// A wide string is not converted: like any other pointer, it becomes a boolean.
+    template <detail::wide_character Character>
+    [[deprecated("a wide string becomes `true` in a table; convert it to UTF-8")]]
+    table_value(const Character* text)
+        : table_value(text != nullptr) {}
     table_value(const table& fields);
     table_value(table_view fields);
     table_value(const array& values);
@@ -298,7 +316,10 @@ class table_value {
     std::string_view encoded() const { return encoded_; }
 
   private:
+    friend table;
+
     std::string encoded_;
+    bool is_duration_ = false;
 };
 
 /// A field table that owns its bytes.

@@ -263,3 +263,18 @@ TEST_CASE("text may come as a literal, a string or a view") {
     const auto one = "\x01kS\x00\x00\x00\x04text"s;
     CHECK(fields.view().bytes() == one + one + one);
 }
+
+TEST_CASE("a UTF-8 string is text") {
+    const table fields{{"k", u8"text"}, {"k", std::u8string{u8"text"}}, {"k", u8"text"sv}};
+    CHECK(fields == table{{"k", "text"}, {"k", "text"}, {"k", "text"}});
+}
+
+TEST_CASE("a duration is an age where a stream expects one") {
+    using std::chrono::milliseconds;
+    const auto offset = [](const table_value& value) { return table{{"x-stream-offset", value}}; };
+    CHECK(offset(std::chrono::hours{1}) == offset("3600s"));
+    CHECK(offset(milliseconds{1'001}) == offset("2s"));
+    CHECK(offset(milliseconds{0}) == offset("next"));
+    CHECK(offset(std::int64_t{5}).get<int>("x-stream-offset") == 5);
+    CHECK(table{}.append("x-max-age", std::chrono::minutes{1}) == table{{"x-max-age", "60s"}});
+}

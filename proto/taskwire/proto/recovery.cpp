@@ -8,10 +8,15 @@ namespace taskwire::proto {
 
 namespace {
 
-/// `never` without a time, or when the clock cannot hold the sum.
-time_point after(std::optional<std::chrono::milliseconds> time, time_point now) {
+/// `never` when the clock cannot hold the sum.
+time_point after(std::chrono::milliseconds time, time_point now) {
     const auto longest = std::chrono::floor<std::chrono::milliseconds>(never - now);
-    return time && *time < longest ? now + *time : never;
+    return time < longest ? now + time : never;
+}
+
+/// By reference: GCC compares the value of an empty copy, which valgrind reports.
+time_point after(const std::optional<std::chrono::milliseconds>& time, time_point now) {
+    return time ? after(*time, now) : never;
 }
 
 } // namespace
