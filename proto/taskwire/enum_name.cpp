@@ -69,7 +69,8 @@ std::string_view name_of(detail::name_tag /*tag*/, errc value) {
                                    "call_timed_out",
                                    "call_failed",
                                    "drain_timed_out",
-                                   "dial_failed"});
+                                   "dial_failed",
+                                   "handler_failed"});
 }
 
 std::string_view spec::name_of(detail::name_tag /*tag*/, reply_code value) {

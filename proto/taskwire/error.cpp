@@ -119,6 +119,8 @@ const char* text_of(errc code) {
         return "handlers were not done within drain_timeout";
     case errc::dial_failed:
         return "the dial callback has failed";
+    case errc::handler_failed:
+        return "a handler has failed";
     }
     return "unknown taskwire error";
 }

@@ -74,6 +74,7 @@ enum class errc {
     call_failed,
     drain_timed_out,
     dial_failed,
+    handler_failed,
 };
 /// The enumerator's name, for `to_string` and `operator<<`.
 std::string_view name_of(detail::name_tag, errc value);

@@ -11,8 +11,7 @@ constexpr auto flushing_cancel = "1 basic.cancel consumer_tag=c";
 constexpr auto channel_bye = "1 channel.close reply_code=200 reply_text=bye";
 constexpr auto connection_bye = "0 connection.close reply_code=200 reply_text=bye";
 
-script acknowledged(int count) {
-    auto talk = consuming();
+script acknowledged(int count, script talk = consuming()) {
     for (int each = 1; each <= count; ++each) {
         const auto tag = static_cast<std::uint64_t>(each);
         talk.server(delivery(tag)).event(delivered(each));
@@ -68,4 +67,108 @@ TEST_CASE("connection.close awaits the end of a channel that may hold settlement
         .server(method(0, spec::connection::close_ok{}))
         .event("closed none")
         .replay_once();
+}
+
+namespace {
+
+constexpr auto queue_check = "1 queue.declare queue=q passive";
+
+/// 33 acknowledgements follow a cancel whose answer is still due.
+script acknowledged_after_cancel() {
+    auto talk = consuming();
+    talk.client([](world& w) { w.request(one, spec::basic::cancel{"c"}); }).expect(flushing_cancel);
+    return acknowledged(33, talk);
+}
+
+script awaiting_commit() {
+    return acknowledged_after_cancel()
+        .client([](world& w) { w.close_channel(one); })
+        .expect(queue_check)
+        .event("failed 1.1 #3...");
+}
+
+std::string queue_counts(std::uint32_t ready, std::uint32_t consumers) {
+    return method(1, spec::queue::declare_ok{"q", ready, consumers});
+}
+
+} // namespace
+
+TEST_CASE("without a consumer to cancel, a close awaits proof of the commit") {
+    using namespace std::chrono_literals;
+    auto talk = awaiting_commit();
+    SUBCASE("no consumer, in a prompt answer") {
+        talk.server(queue_counts(0, 1)).pass(2ms).expect(queue_check).server(queue_counts(0, 0));
+    }
+    SUBCASE("two late zeros are no proof, but ready messages are") {
+        talk.pass(250ms).server(queue_counts(0, 0)).pass(2ms).expect(queue_check);
+        talk.pass(250ms).server(queue_counts(5, 0));
+    }
+    SUBCASE("or the end of a second") {
+        talk.pass(999ms).server(queue_counts(5, 1)).pass(1ms);
+    }
+    talk.expect(channel_bye).replay_once();
+}
+
+TEST_CASE("a close does not wait for old settlements, or for a classic queue") {
+    auto talk = acknowledged_after_cancel();
+    SUBCASE("old") {
+        talk.pass(proto::commit_wait::commit_time);
+    }
+    SUBCASE("classic") {
+        talk.client([](world& w) { w.machine.set_quorum_possible(one, false); });
+    }
+    talk.client([](world& w) { w.close_channel(one); }).expect(channel_bye);
+    talk.event("failed 1.1 #3...").replay_once();
+}
+
+TEST_CASE("a refused check ends the wait for a commit without an error") {
+    awaiting_commit()
+        .server(method(1, spec::channel::close{404, "gone", 50, 10}))
+        .expect("1 channel.close-ok")
+        .event("channel_closed 1.1 none")
+        .pass(proto::commit_wait::commit_time)
+        .replay();
+}
+
+TEST_CASE("connection.close follows the wait for a commit") {
+    awaiting_commit()
+        .client([](world& w) { w.close(); })
+        .event("channel_closed 1.1 the connection is closed")
+        .server(queue_counts(0, 0))
+        .expect(channel_bye)
+        .server(method(1, spec::channel::close_ok{}))
+        .expect(connection_bye)
+        .replay_once();
+}
+
+TEST_CASE("the settlements of gets count one by one, and only for their own queue") {
+    proto::channel channel{one};
+    std::uint64_t tag = 0;
+    while (tag < 40) {
+        channel.note_source("q");
+        channel.note_got(false, ++tag);
+    }
+    CHECK_FALSE(channel.settle_delivery(tag, true));
+    CHECK(channel.pending.may_be_held_back());
+    for (const std::string queue : {"q", "other"}) {
+        auto pending = channel.pending;
+        pending.on_source(queue, true);
+        pending.on_barrier();
+        CHECK(pending.may_be_held_back() == (queue == "other"));
+    }
+}
+
+TEST_CASE("unseen deliveries go back in one nack, behind the cancel and the seen ones") {
+    const auto requeue = [](bool may_cancel) {
+        return [may_cancel](world& w) { w.machine.requeue_unseen(one, 1, may_cancel, w.now); };
+    };
+    four()
+        .client(requeue(false))
+        .client(requeue(true))
+        .expect(flushing_cancel)
+        .expect("1 basic.reject delivery_tag=1 requeue")
+        .expect("1 basic.nack multiple requeue")
+        .check(waiting(0))
+        .replay_once();
+    consuming().pass(proto::commit_wait::commit_time).client(requeue(true)).replay_once();
 }

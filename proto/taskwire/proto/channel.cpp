@@ -163,8 +163,11 @@ void channel::begin_recover() {
 }
 
 void channel::note_got(bool no_ack, std::uint64_t delivery_tag) {
-    if (!no_ack)
-        unacknowledged.open(delivery_tag);
+    if (no_ack)
+        return;
+    unacknowledged.open(delivery_tag);
+    if (is_quorum_possible)
+        pending.on_got();
 }
 
 void channel::note_consumer(std::string_view consumer_tag, bool no_ack) {
@@ -172,10 +175,31 @@ void channel::note_consumer(std::string_view consumer_tag, bool no_ack) {
     pending.on_consumer();
 }
 
+void channel::note_source(std::string_view queue) {
+    pending.on_source(queue, consumers_.empty() && unacknowledged.outstanding() == 0);
+    note_barrier();
+}
+
+void channel::note_cancel(std::string_view consumer_tag) {
+    const auto found = consumers_.find(consumer_tag);
+    if (found != consumers_.end() && !std::exchange(found->second.is_cancelled, true))
+        note_barrier();
+}
+
+void channel::note_barrier() {
+    if (!held_settlements.empty()) // they follow it
+        return;
+    is_flushing = is_flushing || pending.may_be_held_back();
+    pending.on_barrier();
+}
+
 std::optional<std::string_view> channel::newest_consumer() const {
-    const auto found = std::ranges::max_element(
-        consumers_, {}, [](const auto& each) { return each.second.number; });
-    return found == consumers_.end() ? std::nullopt : std::optional<std::string_view>(found->first);
+    const auto found = std::ranges::max_element(consumers_, {}, [](const auto& each) {
+        return each.second.is_cancelled ? 0 : each.second.number;
+    });
+    if (found == consumers_.end() || found->second.is_cancelled)
+        return std::nullopt;
+    return found->first;
 }
 
 void channel::forget_consumer(std::string_view consumer_tag) {
@@ -193,6 +217,10 @@ std::error_code channel::settle_delivery(std::uint64_t& delivery_tag, bool multi
     }
     if (all)
         delivery_tag = unacknowledged.last_outstanding();
+    // The caller counts one settlement, but the broker makes one for each consumer and each get.
+    if (multiple && (last_consumer_ > 1 || pending.has_gets()))
+        for (auto parts = unacknowledged.source_count_up_to(delivery_tag); parts > 1; --parts)
+            pending.on_settlement();
     if (!multiple)
         note_settled({delivery_tag, delivery_tag});
     else

@@ -11,6 +11,7 @@
 
 #include <taskwire/enum_name.hpp>
 #include <taskwire/frame.hpp>
+#include <taskwire/proto/commit_wait.hpp>
 #include <taskwire/proto/event.hpp>
 #include <taskwire/proto/ledger.hpp>
 #include <taskwire/proto/legality.hpp>
@@ -100,11 +101,14 @@ class channel {
     bool flow_active = true;
     bool recovering = false;  ///< basic.recover was sent, recover-ok is due
     bool reported = false;    ///< channel_closed was polled, the number is not free yet
-    bool is_flushing = false; ///< its close waits for a commit: see flush_settlements
+    bool is_flushing = false; ///< it must close before the connection: see flush_channels
+    bool is_quorum_possible = true;
     unconfirmed_publishes unconfirmed;
     ledger unacknowledged;
     pending_settlements pending;
     std::string held_settlements; ///< as frames: see must_hold_settlements
+    /// When its last settlement or basic.consume was written; `never` while one waits for that.
+    time_point active_at = time_point::min();
 
     bool accepts_commands() const {
         return state == channel_state::open || state == channel_state::opening ||
@@ -113,6 +117,14 @@ class channel {
 
     /// Does a request with that method wait for its reply, or to be sent?
     bool has_request(method_id method) const;
+    /// Is the reply to that method due?
+    bool awaits(method_id method) const {
+        return !requests.empty() && requests.front().sent && requests.front().method == method;
+    }
+    /// From then on the queue is assumed to have handled all that the channel has sent.
+    time_point quiet_at(time_point now) const {
+        return std::min(active_at, now) + commit_wait::commit_time;
+    }
     /// An acknowledgement makes room for the next delivery. If it overtook a basic.cancel that
     /// waits its turn, the broker would deliver to a consumer that wants no more. In a transaction
     /// it makes room only when that is committed.
@@ -129,7 +141,13 @@ class channel {
     void note_consumer(std::string_view consumer_tag, bool no_ack);
     void forget_consumer(std::string_view consumer_tag);
     bool has_consumer(std::string_view tag) const { return consumers_.contains(tag); }
-    /// The tag of the newest consumer, if there is any.
+    bool has_consumers() const { return !consumers_.empty(); }
+    std::size_t used_prefetch() const { return unacknowledged.count_of(last_consumer_); }
+    /// A basic.get or basic.consume for that queue is sent.
+    void note_source(std::string_view queue);
+    /// A basic.cancel is sent.
+    void note_cancel(std::string_view consumer_tag);
+    /// The tag of the newest consumer that is not being cancelled, if there is any.
     std::optional<std::string_view> newest_consumer() const;
     /// The broker has cancelled a consumer: its unacknowledged deliveries are stale from now on.
     /// Calls `each` with their tags.
@@ -162,8 +180,10 @@ class channel {
     struct consumer {
         std::uint32_t number = 0; ///< never used again, unlike a consumer tag
         bool no_ack = false;
+        bool is_cancelled = false; ///< its cancel-ok is due
     };
 
+    void note_barrier();
     void note_settled(ledger::range tags);
 
     std::map<std::string, consumer, std::less<>> consumers_;

@@ -45,6 +45,10 @@ void connection::sent(std::size_t size, time_point now) {
     if (output_.empty()) {
         unread_replies_.all_sent();
         unread_settlements_.all_sent();
+        for (const channel_id each : active_channels_)
+            if (auto* found = channels_.find(each))
+                found->active_at = now;
+        active_channels_.clear();
     } else {
         unread_replies_.sent(size);
         unread_settlements_.sent(size);
@@ -229,12 +233,20 @@ void connection::out_of_step(const frame_scan& scan) {
     close_reason why{scan.fault, make_error_code(scan.fault).message(), false, {}};
     if (scan.fault != errc::frame_too_large || state_ != connection_state::open)
         return hang_up(std::move(why));
-    begin_close(reply_code::frame_error, "a frame exceeds the negotiated size", {}, why);
+    close_with_error(reply_code::frame_error, "a frame exceeds the negotiated size", {}, why);
     die(std::move(why));
+}
+
+time_point connection::deadline() const {
+    auto first = deadlines_.next(state_);
+    for (const auto& [number, wait] : commit_waits_)
+        first = std::min(first, wait.deadline());
+    return first;
 }
 
 void connection::on_deadline(time_point now) {
     deadlines_.pass(now);
+    advance_commit_waits();
     switch (state_) {
     case connection_state::closed:
         return;
@@ -329,44 +341,7 @@ void connection::violate(reply_code code, errc what, std::string_view text, meth
         return;
     if (state_ != connection_state::open) // errors before open-ok: no close handshake
         return hang_up(std::move(why));
-    begin_close(code, text, method, std::move(why));
-}
-
-/// `text` and the code's name must fit a short string together.
-void connection::begin_close(reply_code code, std::string_view text, method_id blamed,
-                             close_reason why) {
-    assert(state_ == connection_state::open);
-    std::string full{to_string(code)};
-    if (code != reply_code::reply_success)
-        full.append(" - ").append(text);
-    else
-        full = text;
-    // On RabbitMQ 3.10, connection.close would end a channel before it has heard of the commit.
-    channels_.for_each([&](channel& each) {
-        if (code != reply_code::reply_success)
-            return release_settlements(each);
-        const bool is_closing = each.state == channel_state::closing && !each.reported;
-        if (flush_settlements(each))
-            write(each.id.number, spec::channel::close{static_cast<std::uint16_t>(code), full});
-        else if (!is_closing || !each.is_flushing)
-            return;
-        flushing_.push_back(each.id.number);
-    });
-    if (flushing_.empty())
-        write(0, spec::connection::close{static_cast<std::uint16_t>(code), full, blamed.class_id,
-                                         blamed.method_number});
-    kill_channels(why);
-    reason_ = std::move(why);
-    state_ = connection_state::closing;
-    deadlines_.begin_phase(options_.close_timeout);
-}
-
-void connection::on_method_while_closing(std::uint16_t number, method_id method) {
-    const bool ends_channel =
-        method == spec::channel::close_ok::id || method == spec::channel::close::id;
-    if (ends_channel && std::erase(flushing_, number) > 0 && flushing_.empty())
-        write(0, spec::connection::close{static_cast<std::uint16_t>(reply_code::reply_success),
-                                         "bye"});
+    close_with_error(code, text, method, std::move(why));
 }
 
 /// Ends the connection. Queued output may still be written.
@@ -376,6 +351,7 @@ void connection::die(close_reason why) {
     state_ = connection_state::closed;
     reason_ = std::move(why);
     input_.clear();
+    commit_waits_.clear();
     kill_channels(reason_);
 }
 

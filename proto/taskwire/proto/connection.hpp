@@ -2,6 +2,7 @@
 
 #include <array>
 #include <cassert>
+#include <map>
 #include <span>
 #include <string>
 #include <string_view>
@@ -9,6 +10,7 @@
 #include <taskwire/proto/buffers.hpp>
 #include <taskwire/proto/bulk_frame.hpp>
 #include <taskwire/proto/channel_table.hpp>
+#include <taskwire/proto/commit_wait.hpp>
 #include <taskwire/proto/correlation.hpp>
 #include <taskwire/proto/deadlines.hpp>
 #include <taskwire/proto/encoded_method.hpp>
@@ -118,6 +120,14 @@ class connection {
     void hand_back(channel_id where, std::uint64_t delivery_tag);
     /// Sends basic.cancel with no-wait, ahead of any requests that are queued on the channel.
     void cancel_no_wait(channel_id where, std::string_view consumer_tag);
+    /// Says whether the channel's deliveries may come from a quorum queue; by default they may.
+    void set_quorum_possible(channel_id where, bool is_possible);
+    /// Requeues the deliveries after `last_seen_tag` so that RabbitMQ 4.3 counts no failure for
+    /// them. A close must follow at once. A live consumer has to be cancelled first, so without
+    /// `may_cancel` nothing happens, unless the close would cancel it anyway.
+    void requeue_unseen(channel_id where, std::uint64_t last_seen_tag, bool may_cancel,
+                        time_point now);
+    /// Like `close`, it first lets a quorum queue commit the settlements: see `commit_wait`.
     void close_channel(channel_id where, time_point now);
     void close(time_point now);
 
@@ -133,7 +143,7 @@ class connection {
     void sent(std::size_t size, time_point now);
     /// When to call `on_deadline` at the latest; `never` only when closed, or when open without
     /// heartbeats and without a reply due.
-    time_point deadline() const { return deadlines_.next(state_); }
+    time_point deadline() const;
 
     // ask
     connection_state state() const { return state_; }
@@ -155,8 +165,12 @@ class connection {
     bool has_closing_channel() const;
     std::size_t unconfirmed_count(channel_id where) const;
     std::size_t unacknowledged_count(channel_id where) const;
+    /// The unacknowledged deliveries of the channel's last consumer. Costs O(unacknowledged).
+    std::size_t used_prefetch(channel_id where) const;
     /// See pending_settlements.
     bool may_hold_back_settlements(channel_id where) const;
+    /// Would a close have to wait, if the channel has no consumer?
+    bool needs_commit_wait(channel_id where, time_point now) const;
     /// Can that delivery still be settled?
     bool is_unacknowledged(channel_id where, std::uint64_t delivery_tag) const {
         const auto* found = find_usable(where);
@@ -216,13 +230,25 @@ class connection {
     void forget_answered_timers();
     void keep_heartbeat();
     void violate(reply_code code, errc what, std::string_view text, method_id method);
-    void begin_close(reply_code code, std::string_view text, method_id blamed, close_reason why);
-    void on_method_while_closing(std::uint16_t number, method_id method);
     void die(close_reason why);
     void hang_up(close_reason why);
     void kill_channels(const close_reason& why);
     void kill_channel(channel& which, close_reason why);
     void remove(channel& which);
+
+    // connection_closing.cpp: our own closes
+    void cancel_consumers(channel& where);
+    void flush_settlements(channel& where);
+    bool begin_commit_wait(channel& where);
+    void advance_commit_waits();
+    void on_queue_counts(std::uint16_t number, std::string_view arguments);
+    void start_channel_close(channel& where, reply_code code, std::string_view text,
+                             close_reason why);
+    void flush_channels();
+    void on_method_while_closing(std::uint16_t number, method_id method);
+    void close_with_error(reply_code code, std::string_view text, method_id blamed,
+                          close_reason why);
+    void await_close_ok(close_reason why);
 
     // connection_receiving.cpp: large bodies, received into memory of their own
     bool begin_bulk();
@@ -271,9 +297,10 @@ class connection {
     void release_settlements(channel& where);
     void send_next_request(channel& where);
     void note_sent(channel& where, const pending_request& request);
-    bool flush_settlements(channel& where);
-    void start_channel_close(channel& where, reply_code code, std::string_view text,
-                             close_reason why);
+    void note_activity(channel& where) {
+        if (std::exchange(where.active_at, never) != never)
+            active_channels_.push_back(where.id);
+    }
     template <class Keep>
     publish_result publish_body(channel_id where, const message_head& head, std::string_view body,
                                 Keep&& keep);
@@ -316,6 +343,8 @@ class connection {
     ring<failure> failures_;
     ring<channel_id> dying_;
     std::vector<std::uint16_t> flushing_; ///< channels whose close-ok our connection.close awaits
+    std::map<std::uint16_t, commit_wait> commit_waits_; ///< by channel number
+    std::vector<channel_id> active_channels_; ///< their `active_at` is set when all is written
     settlement settling_;
 };
 
@@ -389,6 +418,7 @@ std::error_code connection::settle(channel& where, const Method& method, bool mu
 template <class Method>
 void connection::write_settlement(channel& where, const Method& method) {
     where.pending.on_settlement();
+    note_activity(where);
     if (!where.must_hold_settlements())
         return write(where.id.number, method);
     const auto arguments = wire::measure(method).size;

@@ -97,10 +97,14 @@ void connection::note_sent(channel& where, const pending_request& request) {
     wire::reader in{request.arguments};
     if (spec::basic::qos qos; method == qos.id && wire::decode(in, qos) && !qos.global)
         where.pending.on_qos(qos.prefetch_count);
-    if (spec::basic::cancel cancel; method == cancel.id && wire::decode(in, cancel) &&
-                                    where.has_consumer(cancel.consumer_tag) &&
-                                    where.held_settlements.empty())
-        where.pending.on_barrier();
+    if (spec::basic::cancel cancel; method == cancel.id && wire::decode(in, cancel))
+        where.note_cancel(cancel.consumer_tag);
+    if (spec::basic::get get; method == get.id && wire::decode(in, get))
+        where.note_source(get.queue);
+    if (spec::basic::consume consume; method == consume.id && wire::decode(in, consume)) {
+        where.note_source(consume.queue);
+        note_activity(where);
+    }
     if (method == spec::confirm::select::id)
         where.mode = channel_mode::confirm;
     else if (method == spec::tx::select::id)
@@ -137,8 +141,7 @@ void connection::cancel_no_wait(channel_id where, std::string_view consumer_tag)
         return;
     cancel.arguments.back() = 1; // the codec leaves this bit reserved
     write_method(where.number, cancel.id, cancel.arguments);
-    if (target->has_consumer(consumer_tag) && target->held_settlements.empty())
-        target->pending.on_barrier();
+    target->note_cancel(consumer_tag);
     target->forget_consumer(consumer_tag);
 }
 
@@ -149,19 +152,6 @@ void connection::release_settlements(channel& where) {
     std::copy(held.begin(), held.end(), output_.prepare(held.size()));
     output_.commit(held.size());
     where.held_settlements.clear();
-}
-
-/// Before a close. Cancels a consumer if that saves settlements (see pending_settlements), and then
-/// returns true. channel.close may follow at once: the broker's channel handles the news of the
-/// commit before it ends. Source: RabbitMQ, rabbit_channel.erl, ready_for_close.
-bool connection::flush_settlements(channel& where) {
-    release_settlements(where);
-    const auto tag = where.newest_consumer();
-    if (!tag || !where.accepts_commands() || !where.pending.may_be_held_back())
-        return false;
-    cancel_no_wait(where.id, *tag); // another request may be awaiting its reply
-    where.is_flushing = true;
-    return true;
 }
 
 /// A mandatory message gets a header that names it, should it be returned.
@@ -264,44 +254,6 @@ void connection::splice_body(std::uint16_t where, std::string_view rest) {
     }
 }
 
-void connection::close_channel(channel_id where, time_point now) {
-    deadlines_.pass(now);
-    auto* target = channels_.find(where);
-    if (target != nullptr && target->accepts_commands())
-        start_channel_close(*target, reply_code::reply_success, "bye", {});
-}
-
-/// Sends channel.close. Waiting requests fail now; what the channel receives before close-ok is
-/// dropped.
-void connection::start_channel_close(channel& where, reply_code code, std::string_view text,
-                                     close_reason why) {
-    assert(state_ == connection_state::open && where.accepts_commands());
-    flush_settlements(where);
-    while (!where.requests.empty())
-        fail(where.id, where.requests.pop_front().id, why.code ? why.code : errc::channel_closed);
-    write(where.id.number, spec::channel::close{static_cast<std::uint16_t>(code), text,
-                                                why.method.class_id, why.method.method_number});
-    where.reason = std::move(why);
-    where.state = channel_state::closing;
-    where.incoming.end();
-    deadlines_.expect_close_ok(where.id, options_.close_timeout);
-}
-
-void connection::close(time_point now) {
-    deadlines_.pass(now);
-    switch (state_) {
-    case connection_state::closing:
-    case connection_state::closed:
-        return;
-    case connection_state::open:
-        return begin_close(reply_code::reply_success, "bye", {}, {});
-    case connection_state::start:
-    case connection_state::tune:
-    case connection_state::open_ok:
-        return hang_up({});
-    }
-}
-
 // --- what can be asked of a channel
 
 /// A number whose close-ok is late may never be free again.
@@ -321,6 +273,11 @@ bool connection::may_hold_back_settlements(channel_id where) const {
 std::size_t connection::unconfirmed_count(channel_id where) const {
     const auto* found = channels_.find(where);
     return found == nullptr ? 0 : found->unconfirmed.outstanding();
+}
+
+std::size_t connection::used_prefetch(channel_id where) const {
+    const auto* found = find_usable(where);
+    return found == nullptr ? 0 : found->used_prefetch();
 }
 
 std::size_t connection::unacknowledged_count(channel_id where) const {

@@ -40,6 +40,8 @@ void connection::on_method_frame(const frame& in) {
             reply_code::command_invalid, errc::unknown_method,
             "method " + std::to_string(id.class_id) + "," + std::to_string(id.method_number), id);
 
+    if (id == spec::queue::declare_ok::id)
+        on_queue_counts(in.channel, arguments);
     if (in.channel != 0 && state_ == connection_state::closing)
         return on_method_while_closing(in.channel, id);
     auto* where = channels_.at(in.channel);
@@ -177,6 +179,7 @@ void connection::on_reply(channel& where, method_id method, std::string_view arg
 
     const auto request = where.requests.pop_front();
     forget_answered_timers();
+    where.is_flushing = false; // the broker is past the last barrier
     namespace b = spec::basic;
     if (method == spec::channel::open_ok::id) {
         where.state = channel_state::open;
@@ -274,6 +277,8 @@ void connection::on_channel_close(channel& where, const spec::channel::close& me
     if (!answer_peer())
         return;
     write(where.id.number, spec::channel::close_ok{});
+    if (commit_waits_.contains(where.id.number)) // as when an auto-delete queue is gone
+        return on_channel_close_ok(where);
     if (where.state == channel_state::closing)
         return; // the closes cross: the answer to our own is still due
     where.incoming.end();
@@ -288,6 +293,7 @@ void connection::on_channel_close(channel& where, const spec::channel::close& me
 }
 
 void connection::on_channel_close_ok(channel& where) {
+    commit_waits_.erase(where.id.number);
     where.state = channel_state::dying;
     dying_.push_back(where.id);
 }

@@ -24,4 +24,22 @@ std::optional<ledger::range> ledger::settle_up_to(std::uint64_t tag) {
     return run;
 }
 
+std::size_t ledger::count_of(std::uint32_t consumer) const {
+    std::size_t count = 0;
+    for (const auto* next = tags_.front(); next != nullptr; next = tags_.after(*next))
+        count += next->value == consumer ? 1 : 0;
+    return count;
+}
+
+std::size_t ledger::source_count_up_to(std::uint64_t tag) const {
+    std::size_t count = 0;
+    std::uint32_t previous = 0;
+    for (const auto* next = tags_.front(); next != nullptr && next->tag <= tag;
+         next = tags_.after(*next)) {
+        count += next->value == 0 || next->value != previous ? 1 : 0;
+        previous = next->value;
+    }
+    return count;
+}
+
 } // namespace taskwire::proto

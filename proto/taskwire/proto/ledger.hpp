@@ -45,6 +45,10 @@ class ledger {
 
     bool is_outstanding(std::uint64_t tag) const { return tags_.find(tag) != nullptr; }
     std::size_t outstanding() const { return tags_.size(); }
+    /// The outstanding tags of one consumer. Costs O(outstanding).
+    std::size_t count_of(std::uint32_t consumer) const;
+    /// An upper bound on the consumers and gets of the outstanding tags that are <= `tag`.
+    std::size_t source_count_up_to(std::uint64_t tag) const;
     /// The highest outstanding tag; 0 when there is none.
     std::uint64_t last_outstanding() const { return tags_.last(); }
     std::uint64_t last_opened() const { return last_opened_; }

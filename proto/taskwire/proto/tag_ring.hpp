@@ -69,6 +69,10 @@ class tag_ring {
     const entry* at_or_above(std::uint64_t tag) const {
         return const_cast<tag_ring*>(this)->at_or_above(tag);
     }
+    /// The next present one; nullptr when there is none.
+    const entry* after(const entry& previous) const {
+        return previous.tag == entries_.back().tag ? nullptr : at_or_above(previous.tag + 1);
+    }
 
     /// The highest present tag; 0 when empty.
     std::uint64_t last() const {

@@ -180,13 +180,16 @@ void topology::consumer_ended(std::string_view queue) {
         forget_if_empty(key);
 }
 
-bool topology::is_declared_as_non_stream(std::string_view queue) const {
+std::optional<q::declare> topology::declaration_of(std::string_view queue) const {
     const auto found = nodes_.find(key_of(kind::queue, queue));
     if (found == nodes_.end() || found->second.declared == 0)
-        return false;
-    const auto method = decoded<q::declare>(entries_.at(found->second.declared).arguments);
-    const auto type = method.arguments.find("x-queue-type");
-    return !type || type->as_string() != "stream";
+        return std::nullopt;
+    return decoded<q::declare>(entries_.at(found->second.declared).arguments);
+}
+
+bool topology::is_declared_as_non_stream(std::string_view queue) const {
+    const auto method = declaration_of(queue);
+    return method && method->arguments.get<std::string_view>("x-queue-type") != "stream";
 }
 
 std::string_view topology::last_declared_queue(channel_id where) const {

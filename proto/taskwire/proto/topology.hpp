@@ -121,6 +121,8 @@ class topology {
     encoded_method with_present_name(encoded_method request) const;
     /// Is that queue recorded, and with no x-queue-type or another one than "stream"?
     bool is_declared_as_non_stream(std::string_view queue) const;
+    /// The recorded declaration of a queue. Its views live until the topology changes.
+    std::optional<spec::queue::declare> declaration_of(std::string_view queue) const;
 
   private:
     using place = std::uint64_t; ///< ascends in the order of recording; 0: none

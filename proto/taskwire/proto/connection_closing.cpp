@@ -1,0 +1,202 @@
+// Closing channels and the connection so that the broker keeps the settlements that were sent.
+#include <taskwire/proto/connection.hpp>
+
+#include <algorithm>
+#include <cassert>
+#include <utility>
+
+namespace taskwire::proto {
+namespace {
+
+constexpr auto success_code = static_cast<std::uint16_t>(reply_code::reply_success);
+constexpr std::string_view goodbye = "bye";
+
+} // namespace
+
+void connection::set_quorum_possible(channel_id where, bool is_possible) {
+    if (auto* target = find_usable(where))
+        target->is_quorum_possible = is_possible;
+}
+
+bool connection::needs_commit_wait(channel_id where, time_point now) const {
+    const auto* target = find_usable(where);
+    return target != nullptr && target->is_quorum_possible && target->pending.may_be_held_back() &&
+           now < target->quiet_at(now);
+}
+
+/// The rejections count as failures, as the close would. The one basic.nack behind them does not,
+/// and with tag 0 it includes the deliveries that are still on their way.
+/// *Source*: RabbitMQ 4.3, rabbit_channel.erl, basic.nack and basic.reject.
+void connection::requeue_unseen(channel_id where, std::uint64_t last_seen_tag, bool may_cancel,
+                                time_point now) {
+    auto* const target = find_usable(where);
+    if (target == nullptr || !target->is_quorum_possible ||
+        target->mode == channel_mode::transaction || target->awaits(spec::basic::consume::id))
+        return;
+    if (target->newest_consumer() && !may_cancel && !target->pending.may_be_held_back())
+        return;
+    const bool is_active = now < target->quiet_at(now);
+    const auto unsettled_count = target->unacknowledged.outstanding();
+    // A delivery that only may be on its way is not worth the commit_wait after many rejections.
+    const bool expects_more = target->has_consumers() && (is_active || unsettled_count != 0) &&
+                              unsettled_count < pending_settlements::forwarded_max;
+    if (target->unacknowledged.last_outstanding() <= last_seen_tag && !expects_more)
+        return;
+
+    // The broker's channel returns what the queue sends it for the last settlements, if it lives
+    // long enough.
+    if (is_active && target->unacknowledged.last_opened() > unsettled_count)
+        target->is_flushing = true;
+    cancel_consumers(*target);
+    const auto send_now = [&](const auto& method) {
+        target->pending.on_settlement();
+        write(where.number, method);
+    };
+    while (const auto seen = target->unacknowledged.settle_up_to(last_seen_tag))
+        for (std::uint64_t i = 0; i <= seen->last - seen->first; ++i)
+            send_now(spec::basic::reject{seen->first + i, true});
+    send_now(spec::basic::nack{0, true, true});
+    target->unacknowledged.clear();
+    note_activity(*target);
+}
+
+/// The cancels ask for no reply, because another request may be awaiting its own.
+void connection::cancel_consumers(channel& where) {
+    release_settlements(where);
+    while (const auto tag = where.newest_consumer())
+        cancel_no_wait(where.id, *tag);
+}
+
+/// Cancels the consumers if that saves settlements. channel.close may follow at once: the broker's
+/// channel handles the news of the commit before it ends.
+/// *Source*: RabbitMQ, rabbit_channel.erl, ready_for_close.
+void connection::flush_settlements(channel& where) {
+    release_settlements(where);
+    if (where.pending.may_be_held_back())
+        cancel_consumers(where);
+}
+
+/// False if the channel can close now. The wait leaves half of `close_timeout` for the close-ok.
+bool connection::begin_commit_wait(channel& where) {
+    const auto now = deadlines_.now();
+    if (!needs_commit_wait(where.id, now) || where.awaits(spec::basic::consume::id))
+        return false;
+    const auto latest = now + std::min(commit_wait::commit_time, options_.close_timeout / 2);
+    commit_wait wait{where.pending.queue(), now, std::min(where.quiet_at(now), latest)};
+    if (where.awaits(spec::queue::declare::id))
+        wait.skip_answer();
+    commit_waits_.emplace(where.id.number, std::move(wait));
+    where.is_flushing = true;
+    return true;
+}
+
+void connection::advance_commit_waits() {
+    const auto now = deadlines_.now();
+    for (auto& [number, wait] : commit_waits_)
+        if (wait.is_over(now))
+            write(number, spec::channel::close{success_code, goodbye});
+        else if (wait.is_check_due(now))
+            write(number, wait.begin_check(now));
+    std::erase_if(commit_waits_, [now](const auto& each) { return each.second.is_over(now); });
+}
+
+void connection::on_queue_counts(std::uint16_t number, std::string_view arguments) {
+    const auto found = commit_waits_.find(number);
+    spec::queue::declare_ok counts;
+    if (found == commit_waits_.end() || !decode(arguments, counts))
+        return;
+    found->second.on_answer(counts, deadlines_.now());
+    advance_commit_waits();
+}
+
+void connection::close_channel(channel_id where, time_point now) {
+    deadlines_.pass(now);
+    if (auto* target = find_usable(where))
+        start_channel_close(*target, reply_code::reply_success, goodbye, {});
+}
+
+/// Waiting requests fail now; what the channel receives before close-ok is dropped.
+void connection::start_channel_close(channel& where, reply_code code, std::string_view text,
+                                     close_reason why) {
+    assert(state_ == connection_state::open && where.accepts_commands());
+    flush_settlements(where);
+    if (!why.code && begin_commit_wait(where))
+        advance_commit_waits();
+    else
+        write(where.id.number, spec::channel::close{static_cast<std::uint16_t>(code), text,
+                                                    why.method.class_id, why.method.method_number});
+    while (!where.requests.empty())
+        fail(where.id, where.requests.pop_front().id, why.code ? why.code : errc::channel_closed);
+    where.reason = std::move(why);
+    where.state = channel_state::closing;
+    where.incoming.end();
+    deadlines_.expect_close_ok(where.id, options_.close_timeout);
+}
+
+void connection::close(time_point now) {
+    deadlines_.pass(now);
+    switch (state_) {
+    case connection_state::closing:
+    case connection_state::closed:
+        return;
+    case connection_state::open:
+        flush_channels();
+        if (flushing_.empty())
+            write(0, spec::connection::close{success_code, goodbye});
+        return await_close_ok({});
+    case connection_state::start:
+    case connection_state::tune:
+    case connection_state::open_ok:
+        return hang_up({});
+    }
+}
+
+/// Closes the channels that must end before connection.close, which would end them before they have
+/// heard of the commit. During a commit_wait, other consumers must not go on taking messages.
+void connection::flush_channels() {
+    channels_.for_each([&](channel& each) {
+        if (!each.accepts_commands())
+            return;
+        flush_settlements(each);
+        begin_commit_wait(each);
+    });
+    channels_.for_each([&](channel& each) {
+        const bool is_consuming = each.has_consumers() || each.awaits(spec::basic::consume::id);
+        const bool ends_first = each.is_flushing || (is_consuming && !commit_waits_.empty());
+        if (!ends_first || each.state == channel_state::dying || each.reported)
+            return;
+        if (each.accepts_commands() && !commit_waits_.contains(each.id.number))
+            write(each.id.number, spec::channel::close{success_code, goodbye});
+        flushing_.push_back(each.id.number);
+    });
+    advance_commit_waits();
+}
+
+void connection::on_method_while_closing(std::uint16_t number, method_id method) {
+    if (method != spec::channel::close_ok::id && method != spec::channel::close::id)
+        return;
+    commit_waits_.erase(number);
+    if (std::erase(flushing_, number) > 0 && flushing_.empty())
+        write(0, spec::connection::close{success_code, goodbye});
+}
+
+/// `text` and the code's name must fit a short string together.
+void connection::close_with_error(reply_code code, std::string_view text, method_id blamed,
+                                  close_reason why) {
+    commit_waits_.clear();
+    channels_.for_each([this](channel& each) { release_settlements(each); });
+    const auto full = std::string{to_string(code)}.append(" - ").append(text);
+    write(0, spec::connection::close{static_cast<std::uint16_t>(code), full, blamed.class_id,
+                                     blamed.method_number});
+    await_close_ok(std::move(why));
+}
+
+void connection::await_close_ok(close_reason why) {
+    assert(state_ == connection_state::open);
+    kill_channels(why);
+    reason_ = std::move(why);
+    state_ = connection_state::closing;
+    deadlines_.begin_phase(options_.close_timeout);
+}
+
+} // namespace taskwire::proto
