@@ -22,9 +22,12 @@ set(client_sources
     taskwire/detail/async/records.cpp
     taskwire/detail/calls/rpc_core.cpp
     taskwire/detail/calls/rpc_reply.cpp
-    taskwire/detail/consuming/commit_wait.cpp
+    taskwire/detail/consuming/consumer_closing.cpp
     taskwire/detail/consuming/consumer_core.cpp
     taskwire/detail/consuming/consumer_life.cpp
+    taskwire/detail/consuming/consumer_warnings.cpp
+    taskwire/detail/consuming/declared_queue.cpp
+    taskwire/detail/consuming/failed_deliveries.cpp
     taskwire/detail/consuming/handler_pool.cpp
     taskwire/detail/consuming/handler_pool_settling.cpp
     taskwire/detail/consuming/remote_call.cpp
@@ -72,7 +75,9 @@ set(loop_sources
     taskwire/detail/loop/client_thread.cpp
     taskwire/detail/loop/dispatch_queue.cpp
     taskwire/detail/loop/loop_consumers.cpp
+    taskwire/detail/loop/loop_consumers_failing.cpp
     taskwire/detail/loop/loop_core.cpp
+    taskwire/detail/loop/loop_core_consuming.cpp
     taskwire/detail/loop/loop_publisher.cpp
     taskwire/detail/loop/option_callbacks.cpp
 )

@@ -11,7 +11,7 @@ int main() try {
     const auto message = inbox.next().value();
     const int hops = message.headers().get<int>("hops").value_or(0) + 1;
 
-    taskwire::message_properties properties{message};
+    auto properties = taskwire::message_properties::for_forwarding(message);
     properties.type = "hop-" + std::to_string(hops);
     properties.headers.erase("hops").append("hops", hops);
     const auto outcome = client.open_publisher().publish(

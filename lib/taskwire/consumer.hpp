@@ -111,7 +111,8 @@ class consumer : public detail::settling<consumer> {
     template <class Token = asio::use_awaitable_t<>>
     auto cancel(Token&& token) const;
 
-    /// Closes the channel; unacknowledged deliveries go back to the queue. Completes with (error).
+    /// Closes the channel; unacknowledged deliveries go back to the queue: see `on_close`.
+    /// Completes with (error).
     asio::awaitable<void> close() const;
     template <class Token = asio::use_awaitable_t<>>
     auto close(Token&& token) const {

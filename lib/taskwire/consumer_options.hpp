@@ -32,6 +32,22 @@ enum class on_overflow {
 /// The enumerator's name, for `to_string` and `operator<<`.
 std::string_view name_of(detail::name_tag, on_overflow value);
 
+/// What closing a consumer does with deliveries that the program has not taken. A quorum queue
+/// counts a close as a failed attempt of each. RabbitMQ 4.3 does not if the consumer is cancelled
+/// and returns them, but the standby of a single active consumer then gets later messages first.
+enum class on_close {
+    /// If the client has declared the queue: `keep_order` with x-single-active-consumer, and else
+    /// `keep_attempts`. Otherwise `keep_order`, until one of the deliveries has failed five times.
+    automatic,
+    keep_attempts, ///< cancels and returns them
+    keep_order,    ///< returns them only if the consumer is cancelled anyway
+    /// Never returns them, and after a cancel does not wait for the commit of acknowledgements. For
+    /// a classic queue, or a program that sees to both itself.
+    plain,
+};
+/// The enumerator's name, for `to_string` and `operator<<`.
+std::string_view name_of(detail::name_tag, on_close value);
+
 /// How a consumer takes its messages. Views need to live only for the call that opens it.
 struct consumer_options {
     /// Unacknowledged deliveries at a time. 1 is fair dispatch: a busy consumer gets nothing more.
@@ -42,7 +58,7 @@ struct consumer_options {
     /// Asks for no messages that this connection has published; RabbitMQ ignores it.
     bool no_local = false;
     /// Empty: the broker names it. When it consumes again on the same channel, "-2" is appended,
-    /// then "-3", and so on.
+    /// then "-3", and so on; a long tag is cut to make room.
     std::string_view consumer_tag{};
     /// x-priority, x-stream-offset, x-consumer-timeout, … After a loss a client's consumer of a
     /// stream goes on behind the last offset up to which it has settled all. If nothing has come
@@ -65,6 +81,7 @@ struct consumer_options {
     /// `prefetch_count` deliveries have come. Like a channel, it ends with its connection, even in
     /// a client. Not for streams or `no_ack`.
     bool on_demand = false;
+    taskwire::on_close on_close = taskwire::on_close::automatic;
 };
 
 } // namespace taskwire

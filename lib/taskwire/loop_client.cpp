@@ -7,6 +7,7 @@
 #include <taskwire/channel.hpp>
 #include <taskwire/detail/async/process.hpp>
 #include <taskwire/detail/loop/loop_core.hpp>
+#include <taskwire/printable.hpp>
 
 namespace taskwire {
 namespace {
@@ -55,6 +56,47 @@ struct loop_client::state {
             report(subject, fault);
     }
 
+    /// Returns a callback for the client's thread that completes an operation without a result.
+    auto completion(callback<const failure&> on_done, std::string_view subject) {
+        return [this, subject, key = loop.keep(std::move(on_done))](const failure& fault) {
+            loop.post([this, subject, key, fault] { complete(key, subject, fault); });
+        };
+    }
+
+    template <class Operation, class Argument>
+    void change_consumer(consumer_id consumer, Operation operation, Argument argument,
+                         callback<const failure&> on_done) {
+        if (!on_done) // a change fails only if its consumer ends, which `on_end` reports
+            on_done = [](const failure&) {};
+        const auto change = [=](detail::consumer_core& target, detail::close_callback done) {
+            (target.*operation)(argument, 0, std::move(done));
+        };
+        thread->post([this, consumer, change, done = completion(std::move(on_done), {})] {
+            core.change_consumer(consumer.number, change, done);
+        });
+    }
+
+    void publish(std::uint64_t number, const spec::basic::publish& method,
+                 const spec::basic::properties& properties, body_view body,
+                 callback<publish_outcome> on_outcome) {
+        detail::outgoing message{method, properties, detail::offered_body{body}};
+        const auto key = loop.keep(on_outcome ? std::move(on_outcome) : outcome_reporter(method));
+        const auto done = [this, key](publish_outcome&& outcome) {
+            if (outcome.confirmed())
+                ++unreported_confirm_count;
+            loop.post([this, key, outcome = std::move(outcome)]() mutable {
+                --unconfirmed_count;
+                if (outcome.confirmed())
+                    --unreported_confirm_count;
+                (*loop.take(key))(std::move(outcome));
+            });
+        };
+        ++unconfirmed_count;
+        thread->post([this, number, message = std::move(message), done]() mutable {
+            core.publish(number, std::move(message), done);
+        });
+    }
+
     /// The callback of a message that was published without one.
     callback<publish_outcome> outcome_reporter(const spec::basic::publish& method) const {
         return [this, exchange = std::string{method.exchange},
@@ -75,6 +117,17 @@ struct loop_client::state {
         if (const auto handler = dispatch_queue::get(on_error); *handler)
             return (*handler)(fault);
         detail::print_to_stderr(std::string{subject} + ": " + describe(fault));
+    }
+
+    /// `on_error` gets no subject, so the failure itself has to name the queue.
+    void report_of_consumer(const std::string& queue, const char* event, failure fault) const {
+        const auto subject = "the consumer of '" + printable(queue) + "'" + event;
+        if (*dispatch_queue::get(on_error)) {
+            auto reason = reason_of(fault);
+            reason.text = reason.text.empty() ? subject : reason.text + " (" + subject + ")";
+            fault.reason = std::make_shared<const close_reason>(std::move(reason));
+        }
+        report(subject, fault);
     }
 
     template <class Method>
@@ -111,8 +164,7 @@ struct loop_client::state {
     std::atomic<std::size_t> unconfirmed_count = 0;
     /// Of `unconfirmed_count`, the messages whose confirm has arrived but is not dispatched yet.
     std::atomic<std::size_t> unreported_confirm_count = 0;
-    std::atomic<std::uint64_t> last_consumer = 0;
-    std::atomic<bool> is_closing = false;
+    std::atomic<std::uint64_t> last_number = 0; ///< of a consumer or a publisher
     std::atomic<bool> is_closed = false;
     const detail::process_mark origin{};
     /// Shuts the client down in `std::exit`, which does not destroy local variables.
@@ -210,24 +262,40 @@ void loop_client::queue_name(std::string_view declared,
 void loop_client::publish(const spec::basic::publish& method,
                           const spec::basic::properties& properties, body_view body,
                           callback<publish_outcome> on_outcome) {
+    usable_state().publish(detail::loop_core::default_publisher, method, properties, body,
+                           std::move(on_outcome));
+}
+
+struct loop_client::publisher::link {
+    link(const std::shared_ptr<state>& client, std::uint64_t id) : owner(client), number(id) {}
+    link(const link&) = delete;
+    link& operator=(const link&) = delete;
+    ~link() {
+        if (const auto client = owner.lock(); client && !client->origin.is_inherited())
+            client->thread->post([&core = client->core, id = number] { core.close_publisher(id); });
+    }
+
+    std::weak_ptr<state> owner;
+    std::uint64_t number;
+};
+
+loop_client::publisher loop_client::open_publisher(const publisher_options& options) {
     auto& self = usable_state();
-    detail::outgoing message{method, properties, detail::offered_body{body}};
-    const auto key =
-        self.loop.keep(on_outcome ? std::move(on_outcome) : self.outcome_reporter(method));
-    const auto done = [&self, key](publish_outcome&& outcome) {
-        if (outcome.confirmed())
-            ++self.unreported_confirm_count;
-        self.loop.post([&self, key, outcome = std::move(outcome)]() mutable {
-            --self.unconfirmed_count;
-            if (outcome.confirmed())
-                --self.unreported_confirm_count;
-            (*self.loop.take(key))(std::move(outcome));
-        });
-    };
-    ++self.unconfirmed_count;
-    self.thread->post([&self, message = std::move(message), done]() mutable {
-        self.core.publish(std::move(message), done);
-    });
+    const auto number = ++self.last_number;
+    self.thread->post([&self, number, options] { self.core.open_publisher(number, options); });
+    publisher opened;
+    opened.link_ = std::make_shared<publisher::link>(state_, number);
+    return opened;
+}
+
+void loop_client::publisher::publish(const spec::basic::publish& method,
+                                     const spec::basic::properties& properties, body_view body,
+                                     callback<publish_outcome> on_outcome) const {
+    const auto client = link_ ? link_->owner.lock() : nullptr;
+    if (!link_ || (client && client->origin.is_inherited()))
+        detail::throw_unusable_handle(!link_);
+    require_argument(client != nullptr, "a publisher cannot outlive its loop_client");
+    client->publish(link_->number, method, properties, body, std::move(on_outcome));
 }
 
 std::size_t loop_client::unconfirmed_count() const {
@@ -246,27 +314,52 @@ loop_client::consumer_id loop_client::consume(std::string_view queue,
                      "a loop_client has no direct reply-to; declare a reply queue");
     require_argument(!options.on_demand, "a loop_client has no on_demand; set prefetch_count");
     const auto delivery_key = self.loop.keep(std::move(on_delivery));
-    const auto deliver = [&self, delivery_key](delivery&& message) {
-        if (!self.is_closing)
-            dispatch_queue::get(delivery_key)->call_in_place(std::move(message));
+    detail::loop_consumers::handlers program;
+    program.on_delivery = [delivery_key](delivery&& message) {
+        dispatch_queue::get(delivery_key)->call_in_place(std::move(message));
     };
-    const auto end = [&self, delivery_key, end_key = self.loop.keep(std::move(on_end)),
-                      subject = "the consumer of '" + std::string{queue} +
-                                "' has ended"](const failure& reason) {
-        self.loop.post([&self, delivery_key, end_key, subject, reason] {
+    program.on_end = [&self, delivery_key, end_key = self.loop.keep(std::move(on_end)),
+                      name = std::string{queue}](const failure& reason) {
+        self.loop.post([&self, delivery_key, end_key, name, reason] {
             const auto finished_callback = self.loop.take(delivery_key);
-            self.complete(end_key, subject, reason);
+            if (const auto done = self.loop.take(end_key); *done)
+                (*done)(reason);
+            else if (reason)
+                self.report_of_consumer(name, " has ended", reason);
         });
     };
-    const auto number = ++self.last_consumer;
+    program.on_exception = [&self, name = std::string{queue}](const failure& fault) {
+        self.loop.post([&self, name, fault] { self.report_of_consumer(name, "", fault); });
+    };
+    if (self.options.on_throw)
+        program.retries = run_options{.on_throw = *self.options.on_throw,
+                                      .requeue_pause = self.options.requeue_pause};
+    const auto number = ++self.last_number;
     self.thread->post([&self, number, subscription = detail::consumer_request{queue, options},
-                       deliver, end] { self.core.consume(number, subscription, {deliver, end}); });
+                       program] { self.core.consume(number, subscription, program); });
     return {number};
 }
 
 void loop_client::cancel(consumer_id consumer) {
     auto& self = usable_state();
-    self.thread->post([&self, consumer] { self.core.cancel(consumer.number); });
+    self.thread->post(
+        [&self, consumer] { self.core.cancel(consumer.number, self.options.drain_timeout); });
+}
+
+void loop_client::pause(consumer_id consumer, callback<const failure&> on_done) {
+    usable_state().change_consumer(consumer, &detail::consumer_core::aim_for,
+                                   proto::subscription::aim::rest, std::move(on_done));
+}
+
+void loop_client::resume(consumer_id consumer, callback<const failure&> on_done) {
+    usable_state().change_consumer(consumer, &detail::consumer_core::aim_for,
+                                   proto::subscription::aim::consume, std::move(on_done));
+}
+
+void loop_client::set_prefetch(consumer_id consumer, std::uint16_t count,
+                               callback<const failure&> on_done) {
+    usable_state().change_consumer(consumer, &detail::consumer_core::set_prefetch, count,
+                                   std::move(on_done));
 }
 
 void loop_client::ack(delivery_id message) {
@@ -285,9 +378,29 @@ void loop_client::reject(delivery_id message, bool requeue) {
     usable_state().settle(message.channel, spec::basic::reject{message.delivery_tag, requeue});
 }
 
+void loop_client::update_secret(std::string_view new_secret, std::string_view reason,
+                                callback<const failure&> on_done) {
+    auto& self = usable_state();
+    auto method = proto::encode_method(spec::connection::update_secret{new_secret, reason});
+    self.thread->post([&self, method = std::move(method),
+                       done = self.completion(std::move(on_done), "update_secret")]() mutable {
+        self.core.client().update_secret(std::move(method), 0, done);
+    });
+}
+
+void loop_client::read_counters(callback<const counters&> on_counters) {
+    auto& self = usable_state();
+    require_argument(static_cast<bool>(on_counters), "read_counters needs a callback");
+    self.thread->post([&self, key = self.loop.keep(std::move(on_counters))] {
+        self.loop.post([&self, key, snapshot = self.core.client().read_counters()] {
+            (*self.loop.take(key))(snapshot);
+        });
+    });
+}
+
 void loop_client::close() {
     auto& self = usable_state();
-    self.is_closing = true;
+    self.core.consumers().stop_handing_over();
     self.thread->post([&self] { self.core.close(self.options.drain_timeout); });
 }
 

@@ -5,18 +5,21 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 
 #include <taskwire/body_view.hpp>
 #include <taskwire/client_options.hpp>
 #include <taskwire/consumer_options.hpp>
+#include <taskwire/counters.hpp>
 #include <taskwire/detail/async/callback.hpp>
 #include <taskwire/message.hpp>
 #include <taskwire/message_properties.hpp>
 #include <taskwire/owned.hpp>
 #include <taskwire/publish_outcome.hpp>
 #include <taskwire/publisher_options.hpp>
+#include <taskwire/run_options.hpp>
 #include <taskwire/version.hpp>
 
 namespace taskwire {
@@ -46,12 +49,18 @@ struct loop_options {
     std::function<void(const failure&)> on_closed{};
     /// The limits of `publish`, and what it does when the connection is lost.
     publisher_options publisher{};
-    /// How long `close` waits for replies and confirms.
+    /// How long `close` waits for replies and confirms, and `cancel` during a resource alarm.
     std::chrono::milliseconds drain_timeout{5'000};
     /// One `dispatch` runs no more callbacks than this, but at least one.
     std::size_t dispatch_count_max = 256;
     /// One `dispatch` starts no further callback after this time.
     std::chrono::milliseconds dispatch_time_max{5};
+    /// If set, an exception from `on_delivery` goes to the log, or else to `on_error`, and its
+    /// delivery is settled as in `consumer::run`. Otherwise `dispatch` passes the exception on, and
+    /// nothing is settled.
+    std::optional<taskwire::on_throw> on_throw{};
+    /// For `on_throw`; see `run_options::requeue_pause`.
+    std::chrono::milliseconds requeue_pause = run_options{}.requeue_pause;
 };
 
 /// A client for a program with an event loop of its own, such as `poll`, libuv or Qt. The
@@ -59,7 +68,8 @@ struct loop_options {
 /// `dispatch`.
 ///
 /// No call waits. `request`, `consume` and `publish` take effect when there is a connection, and
-/// when all earlier calls of `request`, `consume` and `cancel` are answered.
+/// when all earlier calls of `request`, `consume` and `cancel` are answered. A request that
+/// unbinds, deletes or purges also waits for the outcomes of earlier messages.
 ///
 /// *Lifetimes*: arguments need to live only for the call. A callback may destroy the client.
 /// *Thread safety*: `dispatch` and the destructor on the loop's thread; all else from any thread.
@@ -73,9 +83,26 @@ class loop_client {
     template <class Method>
     using reply = decltype(detail::only_reply(typename Method::replies{}));
 
-    /// Identifies a consumer for `cancel`.
+    /// Identifies a consumer for `cancel`, `pause`, `resume` and `set_prefetch`.
     struct consumer_id {
         std::uint64_t number = 0; ///< 0: none
+    };
+
+    /// A further publisher, on a channel of its own: a refusal on another one does not fail its
+    /// messages. Copies share the channel, which closes after the last copy and the last outcome.
+    class publisher {
+      public:
+        /// An empty handle.
+        publisher() = default;
+        /// Like `loop_client::publish`. Throws if the handle is empty or the client is destroyed.
+        void publish(const spec::basic::publish& method, const spec::basic::properties& properties,
+                     body_view body, callback<publish_outcome> on_outcome = {}) const;
+
+      private:
+        friend loop_client;
+        struct link;
+
+        std::shared_ptr<const link> link_;
     };
 
     /// Starts to connect, and keeps trying for `recovery.start_for`: by default forever.
@@ -129,7 +156,9 @@ class loop_client {
     /// goes to `on_error`.
     void publish(const spec::basic::publish& method, const spec::basic::properties& properties,
                  body_view body, callback<publish_outcome> on_outcome = {});
-    /// The number of published messages whose outcome `dispatch` has not reported yet.
+    /// Returns a further publisher. Its first message opens its channel.
+    [[nodiscard]] publisher open_publisher(const publisher_options& options = {});
+    /// The number of messages, of all publishers, whose outcome `dispatch` has not reported yet.
     [[nodiscard]] std::size_t unconfirmed_count() const;
 
     /// Starts a consumer on a channel of its own. `on_end` is called once, after the last delivery:
@@ -138,18 +167,34 @@ class loop_client {
     consumer_id consume(std::string_view queue, const consumer_options& options,
                         callback<delivery> on_delivery, callback<const failure&> on_end = {});
     /// Ends a consumer. It still gets the deliveries that the broker has already sent, and they can
-    /// be settled after its end.
+    /// be settled after its end. During an outage it ends at once, and during a resource alarm
+    /// after `drain_timeout`.
     void cancel(consumer_id consumer);
+    /// Like `consumer::pause`. Deliveries that the broker has already sent still arrive.
+    void pause(consumer_id consumer, callback<const failure&> on_done = {});
+    /// Like `consumer::resume`.
+    void resume(consumer_id consumer, callback<const failure&> on_done = {});
+    /// Like `consumer::set_prefetch`.
+    void set_prefetch(consumer_id consumer, std::uint16_t count,
+                      callback<const failure&> on_done = {});
 
     /// Acknowledges a delivery. Like the next three it does nothing if the delivery is settled, or
     /// if the broker has taken it back. The delivery of another client is reported to `on_error`.
     void ack(delivery_id message);
-    /// Also acknowledges all earlier deliveries of the same consumer.
+    /// Also acknowledges all earlier deliveries of the same consumer, except those that
+    /// `loop_options::on_throw` is about to requeue.
     void ack_up_to(delivery_id message);
     /// Returns a delivery to its queue, or else discards or dead-letters it.
     void nack(delivery_id message, bool requeue);
     /// Like `nack`, but sends basic.reject.
     void reject(delivery_id message, bool requeue);
+
+    /// Replaces the secret of this connection, and of later logins, before it expires. Without a
+    /// connection it fails, but the next login uses the new secret.
+    void update_secret(std::string_view new_secret, std::string_view reason,
+                       callback<const failure&> on_done = {});
+    /// Calls back with a snapshot of the counters, also during an outage.
+    void read_counters(callback<const counters&> on_counters);
 
     /// Stops deliveries at once, waits up to `drain_timeout` for replies and confirms, closes the
     /// connection, and then calls `on_closed`. Meanwhile deliveries can be settled; other calls

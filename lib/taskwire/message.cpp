@@ -75,6 +75,8 @@ void delivery::keep(std::string_view consumer_tag, std::string_view exchange,
     append(exchange);
     append(routing_key);
     append(message.property_list);
+    address_ = bytes_.get();
+    body_address_ = body_ ? body_.get() : to;
     append(body);
 }
 

@@ -29,7 +29,9 @@ struct delivery_id {
 /// A message from a consumer or from basic.get. It owns its bytes, in one block, or in two when the
 /// body came in memory of its own.
 ///
-/// *Lifetimes*: its views live as long as it does, also when it is moved.
+/// *Lifetimes*: its views live as long as it does, also when it is moved. A moved-from delivery
+/// still shows the same bytes for as long as their new owner lives, so one call can take both its
+/// `body()` and the delivery itself.
 class TASKWIRE_OWNER delivery {
   public:
     delivery() = default;
@@ -68,11 +70,7 @@ class TASKWIRE_OWNER delivery {
     /// `protocol.table_depth_max`, or is broken inside, is then a byte array among the headers: the
     /// message can be published again with all that it has.
     std::error_code headers_fault() const { return headers_fault_; }
-    std::string_view body() const TASKWIRE_LIFETIMEBOUND {
-        if (body_)
-            return {body_.get(), body_size_};
-        return part(properties_at() + property_list_size_, body_size_);
-    }
+    std::string_view body() const TASKWIRE_LIFETIMEBOUND { return {body_address_, body_size_}; }
     /// The same body as bytes.
     std::span<const std::uint8_t> body_bytes() const TASKWIRE_LIFETIMEBOUND {
         return {reinterpret_cast<const std::uint8_t*>(body().data()), body_size_};
@@ -100,12 +98,12 @@ class TASKWIRE_OWNER delivery {
     std::size_t properties_at() const {
         return std::size_t{consumer_tag_size_} + exchange_size_ + routing_key_size_;
     }
-    std::string_view part(std::size_t at, std::size_t size) const {
-        return {bytes_.get() + at, size};
-    }
+    std::string_view part(std::size_t at, std::size_t size) const { return {address_ + at, size}; }
 
     std::unique_ptr<char[]> bytes_; ///< consumer tag, exchange, routing key, properties, body
     std::unique_ptr<char[]> body_;  ///< the body, unless it is in `bytes_`
+    const char* address_ = nullptr; ///< of `bytes_`; a move leaves it, and the next, in place
+    const char* body_address_ = nullptr;
     std::size_t body_size_ = 0;
     std::uint32_t property_list_size_ = 0;
     std::uint8_t consumer_tag_size_ = 0;

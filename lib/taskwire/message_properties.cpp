@@ -1,5 +1,7 @@
 #include <taskwire/message_properties.hpp>
 
+#include <taskwire/detail/task_format/headers.hpp>
+
 namespace taskwire {
 
 message_properties::message_properties(const spec::basic::properties& view)
@@ -16,6 +18,18 @@ message_properties::message_properties(const spec::basic::properties& view)
       type(view.type),
       user_id(view.user_id),
       app_id(view.app_id) {}
+
+message_properties message_properties::for_forwarding(const delivery& message) {
+    namespace names = detail::task_format;
+    message_properties result{message};
+    for (const auto name :
+         {names::cc_header, names::bcc_header, names::sequence_header,
+          names::broker_headers::delivery_count, names::broker_headers::acquired_count,
+          std::string_view{"x-stream-offset"}})
+        result.headers.erase(name);
+    result.user_id.reset();
+    return result;
+}
 
 message_properties::operator spec::basic::properties() const {
     return {.content_type = content_type,

@@ -25,9 +25,13 @@ class TASKWIRE_OWNER message_properties {
     message_properties() = default;
     /// Copies all that the view refers to.
     explicit message_properties(const spec::basic::properties& view);
-    /// Copies the properties of a delivery, for example to publish it again with changes.
+    /// Copies the properties of a delivery exactly. To publish it again, use `for_forwarding`.
     explicit message_properties(const delivery& message)
         : message_properties(message.properties()) {}
+    /// The properties of a delivery without what applies only to its way here: the further routing
+    /// keys in `CC`, its queue's counters and offset, its publisher's sequence number, and
+    /// `user_id`.
+    [[nodiscard]] static message_properties for_forwarding(const delivery& message);
 
     /// A view, which is valid until this object changes.
     operator spec::basic::properties() const TASKWIRE_LIFETIMEBOUND;

@@ -32,12 +32,16 @@ std::string_view name_of(detail::name_tag /*tag*/, on_overflow value) {
     return detail::name_at(value, {"close_channel", "stop_reading"});
 }
 
+std::string_view name_of(detail::name_tag /*tag*/, on_close value) {
+    return detail::name_at(value, {"automatic", "keep_attempts", "keep_order", "plain"});
+}
+
 std::string_view name_of(detail::name_tag /*tag*/, queue_type value) {
     return detail::name_at(value, {"quorum", "classic"});
 }
 
 std::string_view name_of(detail::name_tag /*tag*/, on_throw value) {
-    return detail::name_at(value, {"requeue", "reject"});
+    return detail::name_at(value, {"requeue", "reject", "requeue_uncounted"});
 }
 
 std::string_view name_of(detail::name_tag /*tag*/, on_drain value) {

@@ -22,6 +22,9 @@ enum class on_throw {
     /// replies, the caller gets errc::call_failed with the exception's text.
     reject,
     dead_letter = reject, ///< AMQP has one method for both
+    /// Like `requeue`, but RabbitMQ 4.3 does not count the attempt, so the message is retried until
+    /// it succeeds. Earlier versions count every requeue.
+    requeue_uncounted,
 };
 /// The enumerator's name, for `to_string` and `operator<<`.
 std::string_view name_of(detail::name_tag, on_throw value);
@@ -43,7 +46,8 @@ struct run_options {
     std::uint16_t concurrency = 1;
     taskwire::on_throw on_throw = taskwire::on_throw::requeue;
     /// Keeps a delivery that always fails from going round at full speed. It takes a handler's
-    /// place meanwhile, unless it is deferred.
+    /// place meanwhile, unless it is deferred. If this has its default value and deferring is on,
+    /// the pause grows to 50 s after a message's fifth attempt on a quorum queue.
     std::chrono::milliseconds requeue_pause{1'000};
     /// So long after `drain` the channel closes, and all that is unfinished is delivered again.
     std::chrono::milliseconds drain_timeout{30'000};

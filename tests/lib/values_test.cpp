@@ -135,3 +135,25 @@ TEST_CASE("a clone outlives its delivery") {
     CHECK(std::ranges::equal(clone.body_bytes(), std::array{1, 255}));
     CHECK(taskwire::delivery{}.clone().size() == 0);
 }
+
+TEST_CASE("a moved-from delivery shows the bytes of its new owner") {
+    auto message = delivery_with({.type = "order"}, "body");
+    const auto& source = message;
+    const auto owner = std::move(message);
+    CHECK(source.body() == "body");
+    CHECK(source.routing_key() == "key");
+    CHECK(source.properties() == owner.properties());
+}
+
+TEST_CASE("forwarding drops what applied only to the last queue") {
+    const taskwire::table headers{{"CC", taskwire::array{"audit"}}, {"x-delivery-count", 3},
+                                  {"x-acquired-count", 4},          {"x-stream-offset", 5},
+                                  {"taskwire-sequence", 6},         {"customer", 7}};
+    const auto message =
+        delivery_with({.headers = headers, .type = "order", .user_id = "shop"}, "");
+    message_properties expected;
+    expected.type = "order";
+    expected.headers.append("customer", 7);
+    CHECK(message_properties::for_forwarding(message) == expected);
+    CHECK(message_properties{message}.headers == headers);
+}

@@ -23,7 +23,7 @@ endfunction()
 
 set(slow_outages OWN_BROKER EVERY_VERSION_IF_LONG PROPERTIES TIMEOUT 1500)
 
-add_suite(main/password_masking default)
+add_suite(main/password_masking extra)
 add_suite(main/subcommands_and_help fast)
 
 add_suite(commands/beside_live_workers extra BROKER EVERY_VERSION)

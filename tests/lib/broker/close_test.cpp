@@ -5,7 +5,7 @@
 
 #include "serving.hpp"
 
-/// Acknowledgements that are sent right before a close.
+/// Acknowledgements that are sent right before a close. The contract suite has the other ends.
 namespace taskwire::test {
 namespace {
 
@@ -45,22 +45,11 @@ void acknowledge_and_close(const consumer& subscriber, const auto& closed) {
 }
 
 TEST_SUITE("consume") {
-    TEST_CASE("a close keeps a burst of acknowledgements to a quorum queue") {
+    TEST_CASE("the close of a plain connection keeps a burst of acknowledgements") {
         quorum_backlog source;
-        const consumer_options options{.prefetch_count = burst_size};
         on_broker broker;
-        SUBCASE("of the consumer") {
-            const auto subscriber = broker.consume(source.queue, options);
-            acknowledge_and_close(subscriber, subscriber);
-        }
-        SUBCASE("of the connection") {
-            acknowledge_and_close(broker.consume(source.queue, options), broker.near);
-        }
-        SUBCASE("of the client") {
-            restored other{shared_broker()};
-            acknowledge_and_close(take(other.near.open_consumer(source.queue, options, use_future)),
-                                  other.near);
-        }
+        acknowledge_and_close(broker.consume(source.queue, {.prefetch_count = burst_size}),
+                              broker.near);
         CHECK(source.delete_rest() == 0);
     }
 

@@ -207,6 +207,45 @@ TEST_SUITE("handler") {
         take(subscriber.drain(use_future));
     }
 
+    TEST_CASE("a message that has failed often waits longer, while others succeed") {
+        mailbox seen;
+        lasting_queue source{"quorum"};
+        source.put("bad");
+        const auto subscriber = source.consume(source.queue);
+        for (int i = 0; i < 10; ++i)
+            take(subscriber.reject(take(subscriber.next(use_future)), true, use_future));
+        const delivery_function handler = [&](const delivery& task) {
+            seen.put(task.body());
+            if (task.body() == "bad" || (task.body() == "slow" && task.delivery_count() < 2))
+                throw std::runtime_error{"the database is down"};
+        };
+        subscriber.run(handler, {}, use_future);
+        CHECK(seen.next() == "bad");
+        source.put("slow"); // its two pauses would be time enough for a retry of "bad"
+        for (int i = 0; i < 2; ++i)
+            CHECK(seen.next() == "slow");
+        source.put("good");
+        CHECK(std::set{seen.next(), seen.next()} == std::set<std::string>{"good", "slow"});
+        take(subscriber.drain(use_future));
+    }
+
+    TEST_CASE("requeue_uncounted spends no attempt where the broker tells the two counts apart") {
+        mailbox counts;
+        lasting_queue source{"quorum"};
+        source.put("bad");
+        int attempt = 0;
+        const delivery_function handler = [&](const delivery& task) {
+            if (++attempt <= 3)
+                throw std::runtime_error{"not yet"};
+            counts.put(std::to_string(task.delivery_count() + task.acquired_count()));
+        };
+        const auto subscriber = source.consume(source.queue);
+        subscriber.run(handler, {.on_throw = on_throw::requeue_uncounted, .requeue_pause = 1ms},
+                       use_future);
+        CHECK(counts.next() == "3"); // on RabbitMQ 4.3, a rejection would raise both
+        take(subscriber.drain(use_future));
+    }
+
     TEST_CASE("without deferral a failing message keeps its place") {
         mailbox seen;
         serving source;

@@ -4,7 +4,7 @@ if(NOT TARGET taskwire_client)
 endif()
 
 add_executable(loop_test closing_test.cpp consuming_test.cpp dispatch_test.cpp in_process_test.cpp
-    order_test.cpp quorum_test.cpp)
+    order_test.cpp quorum_test.cpp service_test.cpp)
 target_link_libraries(loop_test PRIVATE taskwire::testing taskwire_test_main taskwire_scripted_server)
 taskwire_add_test(loop.client fast THREADED COMMAND loop_test)
 taskwire_add_test(loop.broker default BROKER EVERY_VERSION THREADED

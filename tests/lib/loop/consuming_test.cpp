@@ -31,6 +31,18 @@ TEST_CASE_FIXTURE(scripted_loop, "a cancelled consumer keeps its channel until a
     CHECK(broker.expect<spec::channel::close>().channel == consumer_channel);
 }
 
+TEST_CASE_FIXTURE(scripted_loop, "a stream may deliver before its consume-ok") {
+    connect();
+    consume();
+    const auto channel = broker.open_channel();
+    answer<basic::qos>(basic::qos_ok{});
+    broker.expect<basic::consume>();
+    const table headers{{"x-stream-offset", 0}};
+    broker.send_message(channel, basic::deliver{"c", 1}, {.headers = headers}, "early");
+    broker.send(channel, basic::consume_ok{"c"});
+    expect_trace({"early"});
+}
+
 TEST_CASE_FIXTURE(scripted_loop, "a consumer that the broker cancels ends with that reason") {
     connect();
     consume();

@@ -44,7 +44,9 @@ TEST_CASE_FIXTURE(scripted_loop, "callbacks do not nest, and an exception loses 
     await_wake();
     CHECK_THROWS_WITH(client->dispatch(), "first");
     CHECK(trace.empty());
-    expect_trace({"2"});
+    run_until([&] { return trace.size() >= 2; });
+    std::ranges::sort(trace); // the report of the unsettled delivery may come first
+    expect_trace({"2", "error handler_failed"});
 }
 
 #if !defined(_WIN32)

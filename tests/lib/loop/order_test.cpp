@@ -113,6 +113,37 @@ TEST_CASE_FIXTURE(scripted_loop, "what waits for the first connection has limits
     for (int count = 0; count < 3; ++count)
         publish("xx");
     expect_trace({"refused window_full", "refused request_timed_out", "refused request_timed_out"});
+    for (int count = 0; count < 2; ++count) // their room is free again
+        publish("xx");
+    expect_trace({"refused request_timed_out", "refused request_timed_out"});
+}
+
+TEST_CASE_FIXTURE(scripted_loop, "an unbind waits for earlier messages, and a cancel does not") {
+    connect();
+    const auto jobs = consume();
+    publish("goodbye");
+    client->request(spec::queue::unbind{.queue = "q", .exchange = "e"}, tracer("unbound"));
+    accept_consumer();
+    accept_publisher();
+    const auto message = broker.expect_message();
+    client->cancel(jobs);
+    answer<basic::cancel>(basic::cancel_ok{"c"});
+    expect_trace({"ended"});
+    answer<spec::channel::close>(spec::channel::close_ok{});
+    broker.send(message.channel, basic::ack{1});
+    broker.open_channel();
+    answer<spec::queue::unbind>(spec::queue::unbind_ok{});
+    expect_trace({"confirmed", "unbound"});
+}
+
+TEST_CASE_FIXTURE(scripted_loop, "update_secret reports the broker's answer") {
+    options.connect.on_connected = [this](const auto&) { trace.emplace_back("connected"); };
+    connect();
+    expect_trace({"connected"});
+    client->update_secret("token", "expiry", tracer("updated"));
+    CHECK(broker.expect<spec::connection::update_secret>()->new_secret == "token");
+    broker.send(0, spec::connection::update_secret_ok{});
+    expect_trace({"updated"});
 }
 
 TEST_CASE_FIXTURE(scripted_loop, "a message from basic.get can be settled") {

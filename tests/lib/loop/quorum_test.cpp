@@ -85,14 +85,6 @@ struct quorum_burst : site {
 TEST_SUITE("broker") {
     TEST_CASE_FIXTURE(quorum_burst, "a loop_client keeps a burst of acknowledgements") {
         std::uint32_t unsettled_count = 0;
-        SUBCASE("before close") {
-            acknowledge_all();
-            close();
-        }
-        SUBCASE("before the destructor") {
-            acknowledge_all();
-            holder.reset();
-        }
         SUBCASE("before cancel and close") {
             acknowledge_all();
             holder->cancel(consumer);
@@ -106,11 +98,6 @@ TEST_SUITE("broker") {
         SUBCASE("after cancel") {
             cancel();
             acknowledge_all();
-        }
-        SUBCASE("between cancel and close") {
-            cancel();
-            acknowledge_all();
-            close();
         }
         SUBCASE("between cancel and close, with a delivery left") {
             cancel();

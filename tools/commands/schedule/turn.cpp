@@ -126,7 +126,7 @@ asio::awaitable<void> turn::await_leader(bool is_creator) {
 /// store its history behind that marker. So after the first delivery, acquire() publishes a second
 /// marker, and reads all messages up to the second marker.
 asio::awaitable<history> turn::acquire(std::chrono::seconds wait_max) {
-    const consumer_options unlimited{.prefetch_count = 0};
+    const consumer_options unlimited{.prefetch_count = 0, .on_close = on_close::keep_order};
     require_connection();
     try {
         auto token = asio::bind_cancellation_slot(abort_open_.slot(), asio::use_awaitable);

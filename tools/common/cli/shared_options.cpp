@@ -288,6 +288,8 @@ connect_options resolve(const shared_options& options, const std::string& connec
     if (options.connect_timeout)
         result.connect_timeout = *options.connect_timeout;
     result.protocol.connection_name = connection_name;
+    // Without a log the library would print advice for C++ programs; the tools have their own.
+    result.on_log = [](log_level, std::string_view, std::string_view) {};
     apply_tls(options, result);
     return result;
 }

@@ -212,6 +212,7 @@ asio::awaitable<void> queue_reader::begin_page() {
     next.size = page_size();
     consumer_options options;
     options.prefetch_count = static_cast<std::uint16_t>(next.size);
+    options.on_close = on_close::plain; // see send_acks()
     options.delivery_bytes_max = waiting_bytes_max;
     options.on_overflow = on_overflow::stop_reading;
     next.from = co_await client_.open_consumer(queue_, options);

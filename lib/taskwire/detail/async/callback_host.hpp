@@ -1,10 +1,7 @@
 #pragma once
 
 #include <functional>
-#include <string>
-#include <string_view>
 #include <system_error>
-#include <type_traits>
 
 #include <taskwire/asio.hpp>
 #include <taskwire/connect_options.hpp>
@@ -37,10 +34,5 @@ struct library_dial {
 
     void operator()(const dial_attempt& attempt) const { connect(attempt); }
 };
-
-/// The type in which a callback's argument is stored until the callback runs.
-template <class Argument>
-using stored = std::conditional_t<std::is_same_v<Argument, std::string_view>, std::string,
-                                  std::remove_cvref_t<Argument>>;
 
 } // namespace taskwire::detail

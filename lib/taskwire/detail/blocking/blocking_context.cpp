@@ -1,26 +1,11 @@
 #include <taskwire/detail/blocking/blocking_context.hpp>
 
 #include <algorithm>
-#include <tuple>
 
+#include <taskwire/detail/async/callback_forwarding.hpp>
 #include <taskwire/detail/async/process.hpp>
 
 namespace taskwire::detail {
-namespace {
-
-/// Replaces a callback by one that posts the call.
-template <class... Arguments>
-void post_calls_of(std::function<void(Arguments...)>& function, callback_thread& thread) {
-    if (!function)
-        return;
-    auto original = std::make_shared<std::function<void(Arguments...)>>(std::move(function));
-    function = [original = std::move(original), &thread](Arguments... arguments) {
-        thread.post_notification([original, copies = std::tuple<stored<Arguments>...>{
-                                                arguments...}] { std::apply(*original, copies); });
-    };
-}
-
-} // namespace
 
 /// An executor that runs handlers on the callback thread, under the loop's lock. Sockets and timers
 /// that use it belong to the loop's reactor, so it keeps the loop alive.
@@ -60,14 +45,13 @@ blocking_context::blocking_context(const blocking::timing& times)
 }
 
 client_options blocking_context::adopt_callbacks(client_options options) {
-    auto& connect = options.connect;
-    if (options.on_event || connect.on_log || connect.on_blocked || connect.on_connected ||
-        connect.credentials_provider || connect.dial)
+    bool has_callbacks = options.connect.credentials_provider || options.connect.dial;
+    for_each_notification(options, [&](auto& function) {
+        post_calls_of(function, callbacks);
+        has_callbacks = true;
+    });
+    if (has_callbacks)
         callbacks.start(std::bind_front(&blocking_context::after_callback, shared_from_this()));
-    post_calls_of(options.on_event, callbacks);
-    post_calls_of(connect.on_log, callbacks);
-    post_calls_of(connect.on_blocked, callbacks);
-    post_calls_of(connect.on_connected, callbacks);
     return options;
 }
 
@@ -123,16 +107,9 @@ void blocking_context::fetch_credentials(credentials_provider provider, proto::c
         return;
     on_credentials_.extend() = std::move(done);
     callbacks.post([this, provider = std::move(provider), fetched = std::move(defaults)]() mutable {
-        if (is_shutting_down_)
-            return;
-        std::error_code fault;
-        try {
-            fault = provider(fetched);
-        } catch (...) { // the attempt fails, and the program's next call gets the exception
-            complete_credentials(make_error_code(std::errc::operation_canceled), fetched);
-            throw;
-        }
-        complete_credentials(fault, fetched);
+        if (!is_shutting_down_)
+            call_provider(provider, fetched,
+                          std::bind_front(&blocking_context::complete_credentials, this));
     });
 }
 

@@ -23,6 +23,7 @@ void consumer_core::next(operation_id operation, delivery_callback done) {
         return done.call_in_place({}, take());
     if (ended_)
         return done(ended_, {});
+    watch_for_stall();
     waiters_.add(operation, std::move(done));
 }
 
@@ -31,6 +32,7 @@ void consumer_core::next_within(duration longest, operation_id operation,
                                 optional_delivery_callback done) {
     if (has_ready())
         return done({}, take());
+    watch_for_stall();
     if (ended_ || longest <= duration::zero())
         return done(ended_, std::nullopt);
     struct limit {
@@ -58,6 +60,7 @@ void consumer_core::next_within(duration longest, operation_id operation,
 delivery consumer_core::take() {
     auto first = ready_.pop_front();
     ready_bytes_ -= first.size();
+    tags_.seen = first.delivery_tag();
     if (holds_input_up_) [[unlikely]]
         pace();
     return first;
@@ -69,8 +72,8 @@ bool consumer_core::is_stale(delivery_id which) const {
 }
 
 /// A stream never sets `redelivered`.
-bool consumer_core::may_be_from_stream(const delivery& message) const {
-    return position_.is_possible() && !what_.options.no_ack && !message.redelivered();
+bool consumer_core::may_be_from_stream(bool is_redelivered) const {
+    return position_.is_possible() && !what_.options.no_ack && !is_redelivered;
 }
 
 template <class Method>
@@ -88,42 +91,6 @@ void consumer_core::request(proto::encoded_method method, operation_id operation
     if (!channel_)
         return done({errc::channel_closed}, nullptr);
     channel_->request(std::move(method), operation, std::move(done));
-}
-
-void consumer_core::close(operation_id operation, close_callback done) {
-    const auto on = channel_;
-    if (!on || on->reason()) {
-        end({errc::channel_closed});
-        return done({});
-    }
-    if (const auto pool = pool_.lock())
-        pool->on_closing();
-    leave_keeper(); // not to be started again
-    let_input_go(); // what still comes is dropped
-    // It ends with its channel, even if it has not begun there.
-    on->attach(consumer_tag_, shared_from_this());
-    on->close(operation, std::move(done));
-    drop_stale_deliveries();
-}
-
-void consumer_core::drain(const drain_request& request, operation_id operation,
-                          close_callback done) {
-    if (const auto pool = pool_.lock())
-        pool->drain(request, operation, std::move(done));
-    else
-        close(operation, std::move(done));
-}
-
-void consumer_core::leave_keeper() {
-    if (const auto by = std::exchange(keeper_, {}); by.on_ended)
-        by.on_ended();
-}
-
-void consumer_core::release(std::shared_ptr<void> held) {
-    close_callback done = [held = std::move(held)](const failure&) {};
-    if (shares_channel_)
-        return stop(0, std::move(done));
-    close(0, std::move(done));
 }
 
 void consumer_core::cancel(operation_id operation) {
@@ -150,8 +117,13 @@ void consumer_core::on_delivery(const proto::event::delivery& arrived) {
     delivery message{arrived.channel, arrived.method, *arrived.message};
     if (position_.is_possible())
         position_.delivered(message.delivery_tag(), message.stream_offset());
-    if (!waiters_.empty())
+    tags_.received = message.delivery_tag();
+    if (message.redelivered()) [[unlikely]]
+        note_redelivery(message);
+    if (!waiters_.empty()) {
+        tags_.seen = tags_.received;
         return waiters_.complete_first({}, std::move(message));
+    }
     if (ended_)
         return; // the channel is closing
     if (calls_)
@@ -218,6 +190,7 @@ void consumer_core::end(failure why) {
     if (!ended_ || (channel_ && channel_->reason() && !ended_.reason))
         ended_ = std::move(why);
     again_.cancel();
+    stall_timer_.cancel();
     leave_keeper();
     waiters_.complete_all(ended_);
     aim_waiters_.complete_all(ended_);

@@ -14,6 +14,7 @@
 #include <taskwire/detail/async/handle.hpp>
 #include <taskwire/detail/async/waiters.hpp>
 #include <taskwire/detail/consuming/any_handler.hpp>
+#include <taskwire/detail/consuming/declared_queue.hpp>
 #include <taskwire/detail/session/connection_core.hpp>
 #include <taskwire/message.hpp>
 #include <taskwire/proto/stream_position.hpp>
@@ -49,6 +50,7 @@ class consumer_core : public std::enable_shared_from_this<consumer_core> {
         : queue_(queue.shared_from_this()),
           what_(std::move(what)),
           again_(queue.get_strand()),
+          stall_timer_(queue.get_strand()),
           life_(rules()) {}
 
     const strand& get_strand() const { return queue_->get_strand(); }
@@ -79,7 +81,7 @@ class consumer_core : public std::enable_shared_from_this<consumer_core> {
             on_begun;                     ///< the first basic.consume goes out
         std::function<void()> on_unbound; ///< it needs another channel of the same connection
         std::function<void()> on_ended;
-        std::function<bool(std::string_view queue)> is_declared_as_non_stream;
+        const proto::topology* topology = nullptr;
         std::chrono::milliseconds retry_refused_for{0};
     };
     void keep(keeper by) {
@@ -107,7 +109,7 @@ class consumer_core : public std::enable_shared_from_this<consumer_core> {
     /// Has the broker taken that delivery back?
     bool is_stale(delivery_id which) const;
     /// False if the delivery certainly comes from no stream.
-    bool may_be_from_stream(const delivery& message) const;
+    bool may_be_from_stream(bool is_redelivered) const;
     bool is_certainly_stream() const { return position_.is_certain(what_.arguments); }
     /// Asks the broker whether the queue is a stream. Calls back with or without an answer.
     void probe_queue_type(operation_id operation, close_callback done);
@@ -117,6 +119,8 @@ class consumer_core : public std::enable_shared_from_this<consumer_core> {
     void request(proto::encoded_method method, operation_id operation, reply_callback done);
     /// basic.cancel; deliveries that are here already can still be taken.
     void stop(operation_id operation, close_callback done);
+    /// After `stop`: ends without the broker's answer. What still comes is requeued.
+    void stop_waiting_for_cancel();
     /// Pauses or resumes.
     void aim_for(proto::subscription::aim next, operation_id operation, close_callback done);
     void set_prefetch(std::uint16_t count, operation_id operation, close_callback done);
@@ -126,6 +130,15 @@ class consumer_core : public std::enable_shared_from_this<consumer_core> {
     bool prefetches(std::uint16_t count) const;
     /// May a second basic.consume precede the basic.cancel of the first?
     bool may_overlap() const;
+    /// How far the pause before a retry may grow: half of a known x-consumer-timeout.
+    std::chrono::milliseconds retry_pause_max() const;
+
+    /// For a close that follows later: stops deliveries, unless the close may need the consumer.
+    void wind_down();
+    /// For an owner that takes deliveries ahead of the program.
+    void set_last_seen_tag(std::uint64_t tag) { tags_.seen = tag; }
+    /// Before the channel closes: returns the deliveries that the program has not taken.
+    void requeue_unseen();
     void drain(const drain_request& request, operation_id operation, close_callback done);
     /// Closes the channel.
     void close(operation_id operation, close_callback done);
@@ -145,6 +158,30 @@ class consumer_core : public std::enable_shared_from_this<consumer_core> {
     using aim = proto::subscription::aim;
     using state = proto::subscription::state;
 
+    /// The last delivery of each kind on the present channel; 0 if there is none.
+    struct last_tags {
+        std::uint64_t received = 0;
+        std::uint64_t seen = 0;   ///< taken by the program
+        std::uint64_t failed = 0; ///< with `tolerated_failure_count` failures or more
+    };
+    /// What stays the same while a consumer is stalled.
+    struct progress {
+        delivery_id last_received;
+        std::size_t unacknowledged_count = 0;
+        friend bool operator==(const progress&, const progress&) = default;
+    };
+
+    /// See `on_close::automatic`. So few attempts take seconds of the time that `retry_pause`
+    /// gives.
+    static constexpr std::uint64_t tolerated_failure_count = 5;
+
+    // consumer_closing.cpp
+    bool may_cancel_to_requeue() const;
+
+    // consumer_warnings.cpp
+    void note_redelivery(const delivery& message);
+    void watch_for_stall();
+
     proto::subscription_rules rules() const;
     void consume(operation_id operation, close_callback done);
     void follow_aim();
@@ -156,6 +193,7 @@ class consumer_core : public std::enable_shared_from_this<consumer_core> {
     bool outlives(proto::interruption why);
     void go_on_after(std::chrono::milliseconds pause, bool needs_channel);
     std::string fresh_tag();
+    void note_declaration();
     void drop_stale_deliveries();
     void leave_keeper();
     void overflow(std::string_view limit);
@@ -166,6 +204,7 @@ class consumer_core : public std::enable_shared_from_this<consumer_core> {
     consumer_request what_;
     keeper keeper_; ///< set: a client keeps it
     asio::steady_timer again_;
+    asio::steady_timer stall_timer_;
     proto::subscription life_;
     std::shared_ptr<channel_core> channel_; ///< nullptr before the first one
     unsigned tags_asked_for_ = 0;           ///< on this channel
@@ -178,6 +217,13 @@ class consumer_core : public std::enable_shared_from_this<consumer_core> {
     bool belongs_to_client_ = false;
     bool is_renewal_due_ = false;
     bool was_paused_ = false; ///< by our own basic.cancel, since the last basic.consume
+    declared_queue declared_;
+    last_tags tags_;
+    progress progress_;
+    time_point stalled_at_ = never; ///< unless `progress_` changes before
+    bool is_stall_timer_armed_ = false;
+    bool has_warned_of_stall_ = false;
+    bool has_warned_of_limit_ = false;
     proto::stream_position position_;
     proto::ring<delivery> ready_;
     std::size_t ready_bytes_ = 0;

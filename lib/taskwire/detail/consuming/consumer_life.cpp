@@ -8,6 +8,15 @@
 namespace taskwire::detail {
 namespace {
 
+constexpr std::size_t consumer_tag_size_max = 255;
+
+/// At most `size` bytes of a text, without a part of a UTF-8 character.
+std::string_view cut_at_character(std::string_view text, std::size_t size) {
+    while (size > 0 && size < text.size() && (static_cast<unsigned char>(text[size]) >> 6U) == 2)
+        --size;
+    return text.substr(0, size);
+}
+
 timestamp present_time() {
     const auto now = std::chrono::floor<std::chrono::seconds>(std::chrono::system_clock::now());
     return {static_cast<std::uint64_t>(now.time_since_epoch().count())};
@@ -29,6 +38,8 @@ void consumer_core::start(std::shared_ptr<channel_core> channel, operation_id op
                           close_callback done) {
     channel_ = std::move(channel);
     tags_asked_for_ = 0;
+    tags_ = {};
+    note_declaration();
     if (what_.options.on_demand) {
         prefetch_sent_ = 0;
         position_.assume_no_stream();
@@ -79,9 +90,9 @@ void consumer_core::consume(operation_id operation, close_callback done) {
     const auto tag = fresh_tag();
     is_renewal_due_ = was_paused_ = false;
     demand_ = what_.options.on_demand && !what_.options.no_ack ? prefetch_sent_ : 0;
+    note_declaration();
     // A stream needs acknowledgements and a prefetch.
-    if (what_.options.no_ack || prefetch_sent_ == 0 ||
-        (keeper_.is_declared_as_non_stream && keeper_.is_declared_as_non_stream(what_.queue)))
+    if (what_.options.no_ack || prefetch_sent_ == 0 || !declared_.may_be_stream)
         position_.assume_no_stream();
     // A consumer that overlaps with the last one leaves no gap, and needs no offset.
     const bool may_guess = keeper_.on_unbound && replaced_tag_.empty();
@@ -92,9 +103,12 @@ void consumer_core::consume(operation_id operation, close_callback done) {
                                        .no_ack = what_.options.no_ack,
                                        .exclusive = what_.options.exclusive,
                                        .arguments = arguments};
+    if (!shares_channel_)
+        channel_->expect(weak_from_this());
     channel_->request(proto::encode_method(consume), operation,
                       [self = shared_from_this(), on = channel_, done = std::move(done)](
                           const failure& what, const proto::event::reply* reply) mutable {
+                          on->expect({});
                           if (what)
                               return done(what);
                           spec::basic::consume_ok method;
@@ -121,7 +135,27 @@ void consumer_core::consume(operation_id operation, close_callback done) {
 std::string consumer_core::fresh_tag() {
     if (++tags_asked_for_ == 1 || what_.consumer_tag.empty())
         return what_.consumer_tag;
-    return what_.consumer_tag + "-" + std::to_string(tags_asked_for_);
+    const auto suffix = "-" + std::to_string(tags_asked_for_);
+    return std::string{
+               cut_at_character(what_.consumer_tag, consumer_tag_size_max - suffix.size())} +
+           suffix;
+}
+
+void consumer_core::note_declaration() {
+    if (keeper_.topology != nullptr)
+        declared_ = declared_queue{*keeper_.topology, what_.queue};
+    channel_->owner().set_quorum_possible(channel_->id(),
+                                          declared_.may_be_quorum && !is_certainly_stream() &&
+                                              options().on_close != on_close::plain);
+}
+
+/// Only a quorum queue has a delivery limit; in another, the counts of a message are copies.
+std::chrono::milliseconds consumer_core::retry_pause_max() const {
+    using std::chrono::milliseconds;
+    if (!declared_.may_be_quorum)
+        return milliseconds{0};
+    const auto own_timeout = what_.arguments.get<milliseconds>("x-consumer-timeout");
+    return own_timeout.value_or(declared_.consumer_timeout.value_or(milliseconds::max())) / 2;
 }
 
 void consumer_core::stop(operation_id operation, close_callback done) {
@@ -141,6 +175,11 @@ void consumer_core::stop(operation_id operation, close_callback done) {
                               self->end_on_open_channel(errc::cancelled);
                           self->stop_waiters_.complete_all(what);
                       });
+}
+
+void consumer_core::stop_waiting_for_cancel() {
+    end_on_open_channel(errc::cancelled);
+    stop_waiters_.complete_all({});
 }
 
 /// The consumer stays attached without a tag: it gets no more deliveries, but those that it has

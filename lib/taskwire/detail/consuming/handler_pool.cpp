@@ -5,7 +5,6 @@
 #include <asio/bind_cancellation_slot.hpp>
 #include <asio/co_spawn.hpp>
 
-#include <taskwire/detail/consuming/commit_wait.hpp>
 #include <taskwire/detail/session/channel_core.hpp>
 #include <taskwire/detail/session/session.hpp>
 
@@ -27,7 +26,7 @@ handler_pool::handler_pool(handle<consumer_core> from, any_handler handler,
       handler_(std::move(handler)),
       options_(options),
       drain_timer_(consumer().get_strand()),
-      deferred_timer_(consumer().get_strand()) {}
+      failed_(std::make_shared<failed_deliveries>(from_.core(), options)) {}
 
 /// Why it cannot start; nullptr if it can.
 const char* handler_pool::refusal() const {
@@ -87,7 +86,7 @@ asio::awaitable<void> handler_pool::loop(place& mine) {
         }
         mine.has_failed = false;
         if (has_started)
-            on_success(task);
+            failed_->on_success(task.redelivered());
         if (!has_started)
             give_back(task);
         else if (!handler_.replies())
@@ -127,7 +126,7 @@ void handler_pool::on_consumer_interrupted() {
     if (const auto& why = consumer().channel()->reason())
         note_closed(*why);
     wake_places();
-    requeue_deferred(consumer().has_ended() ? never : now());
+    failed_->requeue_due();
 }
 
 void handler_pool::on_closing() {
@@ -193,20 +192,15 @@ void handler_pool::on_loop_ended() {
     if (--loops_left_ != 0)
         return;
     note_end(consumer().ended());
-    if (!needs_commit_wait(consumer()))
-        return close_channel(false);
-    wait_for_commit(from_.core(), [self = shared_from_this()](const failure& fault) {
-        // An auto-delete queue is gone by now.
-        self->close_channel(fault.reason && fault.reason->method == spec::queue::declare::id);
-    });
+    close_channel();
 }
 
 /// The broker's close-ok shows that it has read all acknowledgements. For a client's consumer a
 /// lost channel is no error, here as at any other time.
-void handler_pool::close_channel(bool is_check_refused) {
+void handler_pool::close_channel() {
     drain_timer_.cancel();
-    consumer().close(0, [self = shared_from_this(), is_check_refused](const failure&) {
-        if (!self->consumer().belongs_to_client() && !is_check_refused)
+    consumer().close(0, [self = shared_from_this()](const failure&) {
+        if (!self->consumer().belongs_to_client())
             self->note_end(self->consumer().channel()->closed_failure());
         self->consumer().run_by({});
         self->done_(self->result_);

@@ -3,7 +3,6 @@
 #include <deque>
 #include <memory>
 #include <string>
-#include <vector>
 
 #include <asio/cancellation_signal.hpp>
 #include <asio/steady_timer.hpp>
@@ -11,6 +10,7 @@
 #include <taskwire/detail/async/handle.hpp>
 #include <taskwire/detail/consuming/any_handler.hpp>
 #include <taskwire/detail/consuming/consumer_core.hpp>
+#include <taskwire/detail/consuming/failed_deliveries.hpp>
 #include <taskwire/detail/consuming/remote_call.hpp>
 
 namespace taskwire::detail {
@@ -47,15 +47,6 @@ class handler_pool : public std::enable_shared_from_this<handler_pool> {
         bool is_cancellable = false;       ///< it waits for a handler on the strand, or the broker
         bool has_failed = false;           ///< for its last delivery
     };
-    /// A delivery that has failed repeatedly. It waits for its requeue without a place.
-    struct deferred {
-        delivery_id id;
-        time_point due;
-        time_point earliest; ///< a success can bring `due` forward to this
-        bool uses_prefetch = false;
-        bool failed_early_retry = false; ///< so an outage is an unlikely cause
-        bool is_brought_forward = false;
-    };
 
     /// No broker is expected to refuse a reply of this size. Units: bytes.
     static constexpr std::size_t safe_reply_size = std::size_t{64} * 1024;
@@ -72,7 +63,7 @@ class handler_pool : public std::enable_shared_from_this<handler_pool> {
     void begin_drain();
     void give_up(failure why);
     void on_loop_ended();
-    void close_channel(bool is_check_refused);
+    void close_channel();
     void note_end(const failure& why);
 
     // handler_pool_settling.cpp: what becomes of a delivery
@@ -82,12 +73,7 @@ class handler_pool : public std::enable_shared_from_this<handler_pool> {
     void give_back(const delivery& task);
     asio::awaitable<void> on_thrown(place& mine, const delivery& task, std::string why);
     asio::awaitable<bool> is_from_stream(place& mine, const delivery& task);
-    asio::awaitable<void> pause(place& mine, const delivery& task);
-    void defer(const delivery& task, bool was_early_retry);
-    bool count_early_retry(const delivery& task);
-    void on_success(const delivery& task);
-    void requeue_deferred(time_point due_by);
-    void arm_deferred_timer();
+    asio::awaitable<void> pause(place& mine, const delivery& task, std::chrono::milliseconds time);
     bool settles_before_reply(const delivery& task) const;
     template <class Method>
     void reply_and_settle(const delivery& task, response answer, const Method& settlement);
@@ -110,9 +96,7 @@ class handler_pool : public std::enable_shared_from_this<handler_pool> {
     operation_id operation_ = 0;
     waiters<> drain_waiters_;
 
-    std::vector<deferred> deferred_;
-    asio::steady_timer deferred_timer_;
-    std::size_t early_retries_ = 0; ///< requeued before their time, and not handled again yet
+    std::shared_ptr<failed_deliveries> failed_;
     std::size_t accepted_reply_size_ = safe_reply_size; ///< a larger reply takes a side channel
     bool suspects_replies_ = false;                     ///< one may have closed the last channel
 };

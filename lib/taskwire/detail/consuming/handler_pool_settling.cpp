@@ -13,10 +13,8 @@
 namespace taskwire::detail {
 namespace {
 
-/// Well below the 30 minutes within which RabbitMQ expects an acknowledgement.
-constexpr std::chrono::milliseconds deferral_max = std::chrono::minutes{5};
-/// A shorter deferral would be over before the broker has sent the next message.
-constexpr std::chrono::milliseconds deferral_min{10};
+constexpr std::string_view too_late =
+    "a handler finished too late, so its message will be redelivered";
 
 /// A reply is never mandatory, because RabbitMQ 4.2 changed what that flag means for direct
 /// reply-to. A closed channel is not reported as a failure, because the broker redelivers the
@@ -45,7 +43,7 @@ bool handler_pool::settle(delivery_id task, const Method& method) {
     if (consumer().options().no_ack ||
         consumer().settle(task.channel, method) != settle_result::stale)
         return true;
-    warn("a handler finished too late, so its message will be redelivered");
+    warn(too_late);
     return false;
 }
 
@@ -56,7 +54,7 @@ void handler_pool::acknowledge(const delivery& task) {
 /// Requeues a delivery that no handler has seen. A delivery that may be from a stream is left
 /// unsettled until the channel closes.
 void handler_pool::give_back(const delivery& task) {
-    if (!consumer().options().no_ack && !consumer().may_be_from_stream(task))
+    if (!consumer().options().no_ack && !consumer().may_be_from_stream(task.redelivered()))
         consumer().settle(task.channel(), spec::basic::nack{task.delivery_tag(), false, true});
 }
 
@@ -67,19 +65,18 @@ void handler_pool::give_back(const delivery& task) {
 asio::awaitable<void> handler_pool::on_thrown(place& mine, const delivery& task, std::string why) {
     warn("a handler has failed: " + why);
     const bool failed_before = std::exchange(mine.has_failed, true);
-    const bool was_early_retry = count_early_retry(task);
-    const bool requeue = options_.on_throw == on_throw::requeue && !consumer().options().no_ack;
-    if (requeue && task.redelivered() && deferred_.size() < options_.deferred_count_max &&
-        !consumer().has_ended() && !is_draining_ && !consumer().is_stale(task)) {
-        defer(task, was_early_retry);
+    const delivery_attempt attempt{task};
+    const bool was_early_retry = failed_->on_failure(task.redelivered());
+    const bool requeue = options_.on_throw != on_throw::reject && !consumer().options().no_ack;
+    if (requeue && !is_draining_ && failed_->try_defer(attempt, was_early_retry)) {
         // If every message fails, the pause keeps us from deferring the queue at full speed.
-        if (failed_before && !was_early_retry && deferred_.size() > 1)
-            co_await pause(mine, task);
+        if (failed_before && !was_early_retry && failed_->size() > 1)
+            co_await pause(mine, task, options_.requeue_pause);
         co_return;
     }
     const bool is_stream = co_await is_from_stream(mine, task);
     if (requeue)
-        co_await pause(mine, task);
+        co_await pause(mine, task, failed_->pause_for(attempt));
     const auto finish = [&](const auto& settlement) {
         if (!requeue && handler_.replies())
             reply_and_settle(task, error_response(why), settlement);
@@ -88,14 +85,16 @@ asio::awaitable<void> handler_pool::on_thrown(place& mine, const delivery& task,
     };
     if (is_stream)
         finish(spec::basic::ack{task.delivery_tag()});
-    else
-        finish(spec::basic::reject{task.delivery_tag(), requeue});
+    else if (!requeue)
+        finish(spec::basic::reject{task.delivery_tag(), false});
+    else if (!failed_->requeue(task))
+        warn(too_late);
 }
 
 /// The header x-stream-offset does not prove that the queue is a stream: a message that was copied
 /// from a stream keeps it.
 asio::awaitable<bool> handler_pool::is_from_stream(place& mine, const delivery& task) {
-    if (!consumer().may_be_from_stream(task))
+    if (!consumer().may_be_from_stream(task.redelivered()))
         co_return false;
     if (!consumer().is_certainly_stream() && !consumer().is_stale(task)) {
         mine.is_cancellable = true;
@@ -108,92 +107,13 @@ asio::awaitable<bool> handler_pool::is_from_stream(place& mine, const delivery& 
     co_return consumer().is_certainly_stream();
 }
 
-asio::awaitable<void> handler_pool::pause(place& mine, const delivery& task) {
+asio::awaitable<void> handler_pool::pause(place& mine, const delivery& task,
+                                          std::chrono::milliseconds time) {
     if (is_draining_ || consumer().has_ended() || consumer().is_stale(task))
         co_return;
     asio_error cut_short;
-    mine.pause.expires_at(deadline_after(options_.requeue_pause));
+    mine.pause.expires_at(deadline_after(time));
     co_await mine.pause.async_wait(asio::redirect_error(asio::use_awaitable, cut_short));
-}
-
-/// Holds a failed delivery before requeueing it. The broker requeues a message at the head of its
-/// queue, so other messages get through only while we hold it. Each of the other deferred
-/// deliveries can take up one `requeue_pause`. Holding this one for twice their sum leaves half of
-/// the time to healthy messages.
-void handler_pool::defer(const delivery& task, bool was_early_retry) {
-    const auto pauses = static_cast<std::chrono::milliseconds::rep>(2 * deferred_.size() + 1);
-    const auto unit = std::clamp(options_.requeue_pause, deferral_min, deferral_max);
-    const auto shortest = std::max(options_.requeue_pause, deferral_min);
-    const auto time = std::min(unit * pauses, deferral_max);
-    const auto earliest = deadline_after(shortest);
-    const bool uses_prefetch = task.consumer_tag() == consumer().consumer_tag();
-    deferred_.push_back({.id = task.id(),
-                         .due = time > shortest ? deadline_after(time) : earliest,
-                         .earliest = earliest,
-                         .uses_prefetch = uses_prefetch,
-                         .failed_early_retry = was_early_retry});
-    arm_deferred_timer();
-
-    const auto used = std::ranges::count(deferred_, true, &deferred::uses_prefetch);
-    const auto prefetch = consumer().options().prefetch_count;
-    const bool leaves_places_idle = prefetch != 0 && prefetch - used < options_.concurrency;
-    if (!uses_prefetch || !leaves_places_idle || consumer().has_ready() ||
-        !consumer().may_overlap())
-        return;
-    for (auto& each : deferred_)
-        each.uses_prefetch = false;
-    consumer().renew_prefetch();
-}
-
-/// A requeued message cannot be recognised, so the next redeliveries count as the early retries.
-bool handler_pool::count_early_retry(const delivery& task) {
-    if (early_retries_ == 0 || !task.redelivered())
-        return false;
-    --early_retries_;
-    return true;
-}
-
-/// A success suggests that an outage is over, so each deferred delivery gets one early retry.
-/// Deliveries that have failed their early retry get another only when a redelivery succeeds, two
-/// of them per success. The retries then multiply quickly if they succeed, and stop if they fail.
-void handler_pool::on_success(const delivery& task) {
-    count_early_retry(task);
-    int further_retries = task.redelivered() ? 2 : 0;
-    bool has_changed = false;
-    for (auto& each : deferred_) {
-        if (each.due <= each.earliest || (each.failed_early_retry && further_retries == 0))
-            continue;
-        further_retries -= each.failed_early_retry ? 1 : 0;
-        each.due = each.earliest;
-        each.is_brought_forward = has_changed = true;
-    }
-    if (has_changed)
-        arm_deferred_timer();
-}
-
-/// Requeues the deferred deliveries that are due, and forgets those whose channel has closed.
-void handler_pool::requeue_deferred(time_point due_by) {
-    for (const auto& each : deferred_) {
-        if (each.due > due_by)
-            continue;
-        consumer().settle(each.id.channel, spec::basic::reject{each.id.delivery_tag, true});
-        // The count is capped, because a retry that goes to another consumer never decrements it.
-        if (each.is_brought_forward && early_retries_ < options_.deferred_count_max)
-            ++early_retries_;
-    }
-    std::erase_if(deferred_, [this](const deferred& each) { return consumer().is_stale(each.id); });
-    arm_deferred_timer();
-}
-
-void handler_pool::arm_deferred_timer() {
-    deferred_timer_.cancel();
-    if (deferred_.empty())
-        return;
-    deferred_timer_.expires_at(std::ranges::min(deferred_, {}, &deferred::due).due);
-    deferred_timer_.async_wait([self = shared_from_this()](std::error_code stopped) {
-        if (!stopped)
-            self->requeue_deferred(now());
-    });
 }
 
 // --- replies

@@ -1,6 +1,5 @@
 #include <taskwire/detail/loop/loop_consumers.hpp>
 
-#include <taskwire/detail/consuming/commit_wait.hpp>
 #include <taskwire/detail/session/channel_core.hpp>
 #include <taskwire/detail/session/epoch_range.hpp>
 #include <taskwire/detail/session/session.hpp>
@@ -9,32 +8,29 @@ namespace taskwire::detail {
 
 void loop_consumers::add(std::uint64_t number, std::shared_ptr<consumer_core> core,
                          handlers program) {
-    auto& consumer = consumers_[number] = {number, std::move(core), std::move(program)};
+    auto& consumer = consumers_[number];
+    consumer.number = number;
+    consumer.core = std::move(core);
+    consumer.program = std::move(program);
+    if (const auto& retries = consumer.program.retries)
+        consumer.failed = std::make_shared<failed_deliveries>(consumer.core, *retries);
     await_delivery(consumer);
 }
 
-void loop_consumers::cancel(std::uint64_t number, close_callback done) {
+consumer_core* loop_consumers::find(std::uint64_t number) const {
     const auto found = consumers_.find(number);
-    if (found == consumers_.end())
-        return done({});
-    found->second.core->stop(0, std::move(done));
+    return found == consumers_.end() ? nullptr : found->second.core.get();
 }
 
-void loop_consumers::cancel_dispensable() {
-    for (const auto& [number, consumer] : consumers_) {
-        auto& core = *consumer.core;
-        if (core.options().no_ack ||
-            !core.prefetches(proto::pending_settlements::forwarded_max + 1))
-            core.stop(0, [](const failure&) {});
-    }
+void loop_consumers::wind_down() {
+    for (const auto& [number, consumer] : consumers_)
+        consumer.core->wind_down();
 }
 
-bool loop_consumers::prepare_disconnect() {
-    if (commit_wait_count_ == 0)
-        for (const auto& [number, consumer] : consumers_)
-            if (needs_commit_wait(*consumer.core))
-                close_after_commit(consumer.core);
-    return commit_wait_count_ == 0;
+void loop_consumers::prepare_disconnect() {
+    for (const auto& [number, consumer] : consumers_)
+        if (consumer.channel == consumer.core->channel())
+            consumer.core->set_last_seen_tag(consumer.last_seen_tag);
 }
 
 void loop_consumers::record_origin(proto::channel_id channel) {
@@ -44,15 +40,6 @@ void loop_consumers::record_origin(proto::channel_id channel) {
 bool loop_consumers::is_foreign(proto::channel_id channel) const {
     const auto origin = connection_number_of(channel.epoch);
     return origin != 0 && !origins_.contains(origin);
-}
-
-void loop_consumers::close_after_commit(const std::shared_ptr<consumer_core>& core) {
-    ++commit_wait_count_;
-    wait_for_commit(core, [this, core](const failure&) {
-        core->release({});
-        --commit_wait_count_;
-        on_committed_();
-    });
 }
 
 /// Hands over the first delivery at once, and the rest of the batch when the connection has parsed
@@ -74,18 +61,25 @@ void loop_consumers::follow_channel(entry& consumer) {
     if (consumer.channel)
         by_epoch_.erase(consumer.channel->id().epoch);
     consumer.channel = consumer.core->channel();
+    consumer.last_seen_tag = 0;
+    consumer.acknowledged_up_to = 0;
     by_epoch_[consumer.channel->id().epoch] = &consumer;
 }
 
 /// The loop skips a delivery whose channel has closed meanwhile, because the broker has requeued
 /// it. The job may refer to `consumer`, which does not change until the loop has finished the
 /// batch.
-void loop_consumers::hand_over(const entry& consumer, delivery message) {
+void loop_consumers::hand_over(entry& consumer, delivery message) {
     record_origin(message.channel());
-    thread_.loop.post([&consumer, is_settled = consumer.core->options().no_ack,
+    thread_.loop.post([this, &consumer, is_settled = consumer.core->options().no_ack,
                        message = std::move(message)]() mutable {
-        if (is_settled || !consumer.channel->why_ended().get())
-            consumer.program.on_delivery(std::move(message));
+        if (is_stopped_ || (!is_settled && consumer.channel->why_ended().get()))
+            return;
+        consumer.last_seen_tag.store(message.delivery_tag(), std::memory_order_relaxed);
+        if (consumer.failed)
+            call_and_catch(consumer, std::move(message));
+        else
+            call_and_rethrow(consumer, std::move(message));
     });
 }
 
@@ -105,6 +99,8 @@ void loop_consumers::complete_batch(entry& consumer, std::size_t bytes) {
 
 void loop_consumers::end(entry& consumer, const failure& reason) {
     consumer.has_ended = true;
+    if (consumer.failed)
+        consumer.failed->requeue_due();
     consumer.program.on_end(reason);
     remove_if_finished(consumer);
 }
@@ -119,10 +115,7 @@ void loop_consumers::remove_if_finished(const entry& consumer) {
             return;
         by_epoch_.erase(channel->id().epoch);
     }
-    if (needs_commit_wait(*consumer.core))
-        close_after_commit(consumer.core);
-    else
-        consumer.core->release({});
+    consumer.core->release({});
     consumers_.erase(consumers_.find(consumer.number));
 }
 

@@ -1,13 +1,17 @@
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <set>
 
+#include <taskwire/detail/consuming/failed_deliveries.hpp>
 #include <taskwire/detail/loop/client_thread.hpp>
 #include <taskwire/detail/recovery/client_core.hpp>
+#include <taskwire/detail/session/channel_core.hpp>
 
 namespace taskwire::detail {
 
@@ -24,20 +28,22 @@ class loop_consumers {
     struct handlers {
         std::function<void(delivery&&)> on_delivery; ///< runs on the loop's thread
         std::function<void(const failure&)> on_end;  ///< runs on the strand, after all deliveries
+        /// Runs on the strand, to report an exception from `on_delivery`.
+        std::function<void(const failure&)> on_exception;
+        std::optional<run_options> retries; ///< if set, the delivery of an exception is settled
     };
 
-    /// `on_committed` is called whenever a wait for a commit has ended; see `prepare_disconnect`.
-    loop_consumers(client_core& client, client_thread& thread, std::function<void()> on_committed)
-        : client_(client), thread_(thread), on_committed_(std::move(on_committed)) {}
+    loop_consumers(client_core& client, client_thread& thread) : client_(client), thread_(thread) {}
 
     void add(std::uint64_t number, std::shared_ptr<consumer_core> core, handlers program);
-    void cancel(std::uint64_t number, close_callback done);
-    /// Cancels consumers before the client closes. A consumer with a large prefetch is kept,
-    /// because the client needs its subscription to make a quorum queue commit the last
-    /// acknowledgements.
-    void cancel_dispensable();
-    /// Returns false while a cancelled consumer waits for the commit of its acknowledgements.
-    bool prepare_disconnect();
+    /// Null if the consumer is not open yet, or is finished.
+    consumer_core* find(std::uint64_t number) const;
+    /// The program gets no further delivery. Any thread may call this.
+    void stop_handing_over() { is_stopped_ = true; }
+    /// See `consumer_core::wind_down`.
+    void wind_down();
+    /// Tells each consumer which of its deliveries have reached the program.
+    void prepare_disconnect();
 
     /// Records that the program gets a delivery from this channel.
     void record_origin(proto::channel_id channel);
@@ -51,7 +57,7 @@ class loop_consumers {
         if (found == by_epoch_.end()) { // the delivery is stale, or from basic.get
             client_.settle(channel, method);
         } else {
-            found->second->core->settle(channel, method);
+            send(*found->second, method);
             remove_if_finished(*found->second);
         }
     }
@@ -61,22 +67,38 @@ class loop_consumers {
         std::uint64_t number = 0;
         std::shared_ptr<consumer_core> core;
         handlers program;
-        std::shared_ptr<channel_core> channel{}; ///< the channel of the last batch
+        std::shared_ptr<channel_core> channel{};      ///< the channel of the last batch
+        std::atomic<std::uint64_t> last_seen_tag = 0; ///< on that channel; the loop writes it
+        std::uint64_t acknowledged_up_to = 0;         ///< on that channel, by `ack_up_to`
         bool has_ended = false;
+        std::shared_ptr<failed_deliveries> failed; ///< only with `handlers::retries`
+        bool has_thrown = false;                   ///< only on the loop's thread
     };
 
+    template <class Method>
+    static void send(entry& consumer, const Method& method) {
+        consumer.core->settle(consumer.channel->id(), method);
+    }
+    static void send(entry& consumer, const spec::basic::ack& method);
     void await_delivery(entry& consumer);
     void follow_channel(entry& consumer);
-    void hand_over(const entry& consumer, delivery message);
+    void hand_over(entry& consumer, delivery message);
     void complete_batch(entry& consumer, std::size_t bytes);
     void end(entry& consumer, const failure& reason);
     void remove_if_finished(const entry& consumer);
-    void close_after_commit(const std::shared_ptr<consumer_core>& core);
+
+    // loop_consumers_failing.cpp
+    void call_and_rethrow(entry& consumer, delivery&& message);
+    void report_if_unsettled(delivery_id message, const std::string& cause);
+    void call_and_catch(entry& consumer, delivery&& message);
+    void on_thrown(const entry& consumer, const delivery_attempt& attempt,
+                   const std::string& cause);
+    void settle_failed(const delivery_attempt& attempt);
+    entry* holder_of(delivery_id message) const;
 
     client_core& client_;
     client_thread& thread_;
-    std::function<void()> on_committed_;
-    std::size_t commit_wait_count_ = 0;
+    std::atomic<bool> is_stopped_ = false;
     std::map<std::uint64_t, entry> consumers_; ///< by number
     std::map<std::uint64_t, entry*> by_epoch_; ///< by the epoch of `entry::channel`
     std::set<std::uint64_t> origins_; ///< the numbers of the connections that have delivered

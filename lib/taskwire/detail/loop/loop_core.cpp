@@ -12,6 +12,13 @@ bool is_declaration(method_id method) {
            method == spec::exchange::declare::id || method == spec::exchange::bind::id;
 }
 
+/// These would change what becomes of an earlier message, if they overtook it.
+bool is_destructive(method_id method) {
+    return method == spec::queue::unbind::id || method == spec::queue::delete_::id ||
+           method == spec::queue::purge::id || method == spec::exchange::unbind::id ||
+           method == spec::exchange::delete_::id;
+}
+
 client_options with_waiting_requests(client_options options) {
     if (options.request_wait.count() <= 0)
         options.request_wait = std::chrono::milliseconds::max();
@@ -24,12 +31,19 @@ loop_core::loop_core(const std::shared_ptr<client_thread>& thread, client_option
                      const publisher_options& publishing)
     : thread_(*thread),
       callbacks_(thread),
+      requests_outlast_outage_(options.request_wait.count() <= 0),
       client_(std::make_shared<client_core>(
           std::make_shared<completion_queue>(thread->get_strand()),
           callbacks_.adopt(with_waiting_requests(std::move(options))), &callbacks_.host)),
-      publisher_(*client_, publishing),
-      consumers_(*client_, thread_, [this] { continue_closing(); }),
-      drain_timer_(thread->get_strand()) {}
+      consumers_(*client_, thread_),
+      step_timer_(thread->get_strand()),
+      drain_timer_(thread->get_strand()) {
+    open_publisher(default_publisher, publishing);
+    client_->watch_outages([this] {
+        cancel_all_out_of_turn();
+        continue_closing();
+    });
+}
 
 void loop_core::start(close_callback on_closed) {
     on_closed_ = std::move(on_closed);
@@ -53,7 +67,8 @@ void loop_core::add_step(callback<> step) {
 void loop_core::finish_step() {
     client_->queue().push([this] {
         steps_.pop_front();
-        publisher_.on_step_done();
+        for (const auto& [number, publisher] : publishers_)
+            publisher->on_step_done();
         if (!steps_.empty())
             steps_.front()();
         continue_closing();
@@ -63,8 +78,38 @@ void loop_core::finish_step() {
 void loop_core::request(proto::encoded_method method, reply_callback done) {
     if (is_closing_)
         return done({errc::connection_closed}, nullptr);
-    add_step([this, method = std::move(method), done = std::move(done)]() mutable {
+    const bool follows_messages = is_destructive(method.id);
+    callback<> step = [this, method = std::move(method), done = std::move(done)]() mutable {
         send(method, std::move(done), 1);
+    };
+    if (follows_messages)
+        add_step([this, next = std::move(step)]() mutable { await_outcomes(std::move(next)); });
+    else
+        add_step(std::move(step));
+}
+
+bool loop_core::has_earlier_messages() const {
+    return !message_counts_.empty() && message_counts_.begin()->first <= done_step_count();
+}
+
+void loop_core::await_outcomes(callback<> next) {
+    if (!has_earlier_messages())
+        return next();
+    after_outcomes_ = std::move(next);
+    watch_outcomes();
+    cancel_all_out_of_turn();
+}
+
+/// A request that would only wait for the connection gains nothing by giving up.
+void loop_core::watch_outcomes() {
+    step_timer_.expires_at(deadline_after(confirm_timeout_));
+    step_timer_.async_wait([this, step = done_step_count()](std::error_code stopped) {
+        if (stopped || !after_outcomes_ || step != done_step_count())
+            return;
+        if (requests_outlast_outage_ && !client_->is_connected())
+            watch_outcomes();
+        else
+            after_outcomes_();
     });
 }
 
@@ -90,64 +135,44 @@ bool loop_core::is_delayed_by_alarm(const failure& fault) const {
     return fault.code == errc::request_timed_out && client_->is_blocked();
 }
 
-void loop_core::publish(outgoing message, publish_callback done) {
+void loop_core::open_publisher(std::uint64_t number, const publisher_options& options) {
+    publishers_[number] = std::make_shared<loop_publisher>(*client_, options, done_step_count());
+    confirm_timeout_ = std::max(confirm_timeout_, options.confirm_timeout);
+}
+
+void loop_core::close_publisher(std::uint64_t number) {
+    add_step([this, number] {
+        publishers_.extract(number).mapped()->close();
+        finish_step();
+    });
+}
+
+void loop_core::publish(std::uint64_t number, outgoing message, publish_callback done) {
     if (is_closing_)
         return done(refused_outcome({errc::connection_closed}));
-    ++message_count_;
-    publisher_.publish(std::move(message), added_step_count_,
-                       [this, done = std::move(done)](publish_outcome&& outcome) mutable {
-                           done(std::move(outcome));
-                           --message_count_;
-                           continue_closing();
-                       });
+    const auto step_count = added_step_count_;
+    ++message_counts_[step_count];
+    publishers_.at(number)->publish(
+        std::move(message), step_count,
+        [this, step_count, done = std::move(done)](publish_outcome&& outcome) mutable {
+            done(std::move(outcome));
+            on_outcome(step_count);
+        });
 }
 
-void loop_core::consume(std::uint64_t number, consumer_request subscription,
-                        loop_consumers::handlers program) {
-    if (is_closing_)
-        return program.on_end({errc::connection_closed});
-    ++consumer_count_;
-    program.on_end = [this, on_end = std::move(program.on_end)](const failure& reason) {
-        const bool is_asked_for = reason.code == errc::cancelled ||
-                                  (is_closing_ && reason.code == errc::connection_closed);
-        on_end(is_asked_for ? failure{} : reason);
-        --consumer_count_;
-        continue_closing();
-    };
-    add_step(std::bind_front(&loop_core::open_consumer, this, number, std::move(subscription),
-                             std::move(program)));
-}
-
-void loop_core::open_consumer(std::uint64_t number, const consumer_request& subscription,
-                              const loop_consumers::handlers& program) {
-    const auto on_opened = [this, number, subscription,
-                            program](const failure& fault, std::shared_ptr<consumer_core> core) {
-        if (is_delayed_by_alarm(fault))
-            return open_consumer(number, subscription, program);
-        if (fault)
-            program.on_end(fault);
-        else
-            consumers_.add(number, std::move(core), program);
-        finish_step();
-    };
-    if (is_closing_)
-        on_opened({errc::cancelled}, nullptr);
-    else
-        client_->open_consumer(subscription, 0, on_opened);
-}
-
-/// The step waits for basic.cancel-ok. On RabbitMQ 3.10, closing before that answer could drop
-/// earlier acknowledgements.
-void loop_core::cancel(std::uint64_t number) {
-    add_step(
-        [this, number] { consumers_.cancel(number, [this](const failure&) { finish_step(); }); });
+void loop_core::on_outcome(std::uint64_t step_count) {
+    if (--message_counts_[step_count] == 0)
+        message_counts_.erase(step_count);
+    if (after_outcomes_ && !has_earlier_messages())
+        client_->queue().push([next = std::move(after_outcomes_)]() mutable { next(); });
+    continue_closing();
 }
 
 void loop_core::close(std::chrono::milliseconds drain_timeout) {
     const auto deadline = deadline_after(drain_timeout);
     if (!std::exchange(is_closing_, true))
         add_step([this] {
-            consumers_.cancel_dispensable();
+            consumers_.wind_down();
             finish_step();
         });
     else if (drain_timer_.expiry() <= deadline)
@@ -158,7 +183,7 @@ void loop_core::close(std::chrono::milliseconds drain_timeout) {
             return;
         if (!is_drained())
             end_reason_ = timeout_of(*client_, "drain_timeout");
-        client_->close(0, {});
+        disconnect();
     });
     continue_closing();
 }
@@ -171,12 +196,12 @@ void loop_core::shut_down(std::chrono::milliseconds drain_timeout) {
 
 /// During an outage, closing waits only for published messages, not for requests.
 bool loop_core::is_drained() const {
-    return message_count_ == 0 && (steps_.empty() || client_->last_fault());
+    return message_counts_.empty() && (steps_.empty() || client_->last_fault());
 }
 
 void loop_core::continue_closing() {
     if (is_disconnected_) {
-        if (on_closed_ && steps_.empty() && message_count_ == 0 && consumer_count_ == 0)
+        if (on_closed_ && steps_.empty() && message_counts_.empty() && consumer_count_ == 0)
             on_closed_(end_reason_);
     } else if (is_closing_ && is_drained()) {
         // The disconnect is queued behind the program's callbacks, because the callback of a
@@ -190,8 +215,8 @@ void loop_core::continue_closing() {
 }
 
 void loop_core::disconnect() {
-    if (consumers_.prepare_disconnect())
-        client_->close(0, {});
+    consumers_.prepare_disconnect();
+    client_->close(0, {});
 }
 
 } // namespace taskwire::detail

@@ -36,6 +36,11 @@ void loop_publisher::on_step_done() {
     send_held();
 }
 
+void loop_publisher::close() {
+    is_closing_ = true;
+    send_held();
+}
+
 void loop_publisher::send_held() {
     while (!held_.empty() && held_.front().step_count <= done_step_count_) {
         if (!has_channel())
@@ -43,20 +48,23 @@ void loop_publisher::send_held() {
         auto first = take_held();
         publisher_->publish(std::move(first.message), 0, std::move(first.done));
     }
+    if (is_closing_ && publisher_)
+        std::exchange(publisher_, nullptr)->release({});
 }
 
 void loop_publisher::open_channel() {
     if (std::exchange(is_opening_, true))
         return;
-    client_.open_publisher(options_, 0, [this](const failure& fault, auto opened) {
-        client_.queue().push([this, fault, opened = std::move(opened)] {
-            is_opening_ = false;
-            publisher_ = opened;
-            if (fault)
-                refuse_held(never, fault);
-            send_held();
+    client_.open_publisher(
+        options_, 0, [this, self = shared_from_this()](const failure& fault, auto opened) {
+            client_.queue().push([this, self, fault, opened = std::move(opened)] {
+                is_opening_ = false;
+                publisher_ = opened;
+                if (fault)
+                    refuse_held(never, fault);
+                send_held();
+            });
         });
-    });
 }
 
 loop_publisher::held_message loop_publisher::take_held() {
@@ -76,8 +84,8 @@ void loop_publisher::watch_deadline() {
     if (held_.empty() || held_.front().deadline == never)
         return;
     timer_.expires_at(held_.front().deadline);
-    timer_.async_wait([this](std::error_code stopped) {
-        if (stopped)
+    timer_.async_wait([this, weak = weak_from_this()](std::error_code stopped) {
+        if (stopped || weak.expired())
             return;
         refuse_held(now(), timeout_of(client_, "confirm_timeout"));
         watch_deadline();

@@ -10,19 +10,25 @@
 
 namespace taskwire::detail {
 
-/// The publisher of a `loop_client`. It holds a message back until the steps that the program has
+/// A publisher of a `loop_client`. It holds a message back until the steps that the program has
 /// asked for before it are done, and until the channel is open. Held messages have the same limits
 /// and timeout as those that wait in a `publisher_core`.
 ///
 /// *Thread safety*: only on the strand.
-class loop_publisher {
+class loop_publisher : public std::enable_shared_from_this<loop_publisher> {
   public:
-    loop_publisher(client_core& client, const publisher_options& options)
-        : client_(client), options_(options), timer_(client.get_strand()) {}
+    loop_publisher(client_core& client, const publisher_options& options,
+                   std::uint64_t done_step_count)
+        : client_(client),
+          options_(options),
+          done_step_count_(done_step_count),
+          timer_(client.get_strand()) {}
 
     /// Sends the message when `step_count` steps are done.
     void publish(outgoing message, std::uint64_t step_count, outcome_callback done);
     void on_step_done();
+    /// Closes the channel after the last outcome. No message may still wait for a step.
+    void close();
 
   private:
     struct held_message {
@@ -43,7 +49,8 @@ class loop_publisher {
     publisher_options options_;
     std::shared_ptr<publisher_core> publisher_; ///< opened by the first message
     bool is_opening_ = false;
-    std::uint64_t done_step_count_ = 0;
+    bool is_closing_ = false;
+    std::uint64_t done_step_count_;
     std::deque<held_message> held_;
     std::size_t held_bytes_ = 0;
     asio::steady_timer timer_;

@@ -1,6 +1,6 @@
 #include <taskwire/detail/loop/option_callbacks.hpp>
 
-#include <tuple>
+#include <taskwire/detail/async/callback_forwarding.hpp>
 
 namespace taskwire::detail {
 namespace {
@@ -38,19 +38,6 @@ void move_to_loop(std::function<Result(Arguments...)>& function, dispatch_queue&
         };
 }
 
-/// Replaces a callback by one that posts the call.
-template <class... Arguments>
-void post_to_loop(std::function<void(Arguments...)>& function, dispatch_queue& loop) {
-    move_to_loop(function, loop);
-    if (function)
-        function = [reference = function, &loop](Arguments... arguments) {
-            loop.post_notification(
-                [reference, copies = std::tuple<stored<Arguments>...>{arguments...}] {
-                    std::apply(reference, copies);
-                });
-        };
-}
-
 } // namespace
 
 option_callbacks::option_callbacks(const std::shared_ptr<client_thread>& thread)
@@ -62,10 +49,10 @@ option_callbacks::option_callbacks(const std::shared_ptr<client_thread>& thread)
 
 client_options option_callbacks::adopt(client_options options) {
     auto& loop = thread_.loop;
-    post_to_loop(options.on_event, loop);
-    post_to_loop(options.connect.on_log, loop);
-    post_to_loop(options.connect.on_blocked, loop);
-    post_to_loop(options.connect.on_connected, loop);
+    for_each_notification(options, [&loop](auto& function) {
+        move_to_loop(function, loop);
+        post_calls_of(function, loop);
+    });
     move_to_loop(options.connect.credentials_provider, loop);
     if (options.connect.dial.target<library_dial>() == nullptr) {
         move_to_loop(options.connect.dial, loop);
@@ -81,15 +68,10 @@ void option_callbacks::fetch_credentials(callback_host::credentials_provider pro
                                          callback_host::credentials_callback done) {
     credentials_waiters_.push_back(std::move(done));
     thread_.loop.post([this, provider = std::move(provider), login = defaults]() mutable {
-        const auto answer = [&](std::error_code fault) {
-            thread_.post([this, fault, login] { credentials_waiters_.pop_front()(fault, login); });
-        };
-        try {
-            answer(provider(login));
-        } catch (...) { // the attempt fails, and `dispatch` passes the exception on
-            answer(make_error_code(std::errc::operation_canceled));
-            throw;
-        }
+        call_provider(provider, login, [this](std::error_code fault, const auto& fetched) {
+            thread_.post(
+                [this, fault, fetched] { credentials_waiters_.pop_front()(fault, fetched); });
+        });
     });
 }
 

@@ -378,7 +378,13 @@ void publisher_core::arm_timer() {
 
 void publisher_core::expire() {
     window_.on_deadline(std::chrono::steady_clock::now());
-    tell_outcomes(errc::request_timed_out, "no confirm in time", "no room in the window in time");
+    if (channel_ && channel_->owner().machine().blocked())
+        tell_outcomes(errc::request_timed_out, "no confirm in time, during a resource alarm",
+                      "the broker's resource alarm did not end in time");
+    else
+        tell_outcomes(errc::request_timed_out, "no confirm in time",
+                      channel_ ? "no room in the window in time"
+                               : "no connection to the broker in time");
     send_waiting();
     leave_silent_channel();
 }

@@ -91,6 +91,12 @@ void client_core::on_action(const recovery_action::connect& action) {
     });
 }
 
+void client_core::note_fault(failure fault) {
+    last_fault_ = std::move(fault);
+    if (on_outage_)
+        queue_->push(on_outage_);
+}
+
 void client_core::on_attempted(const failure& result) {
     if (certificate_.end_login(result) && !has_ended()) {
         log(*queue_, log_level::warning, "trying the previous client certificate");
@@ -101,7 +107,7 @@ void client_core::on_attempted(const failure& result) {
         secret_.end_login(!what);
     if (what) {
         if (!has_ended()) // else we have ended the attempt
-            last_fault_ = what;
+            note_fault(what);
         return drive(
             recovery_event::connect_failed{reason_of(what), is_verification_failure(what.code)});
     }
@@ -120,7 +126,7 @@ void client_core::on_lost(const failure& what) {
     auto why = reason_of(what);
     if (!why.code && !has_ended()) // we did not close it
         why.code = errc::connection_closed;
-    last_fault_ = {why.code, std::make_shared<const close_reason>(why)};
+    note_fault({why.code, std::make_shared<const close_reason>(why)});
     timer_.cancel(); // there is nothing to complete any more
     const bool was_established = recovery_.is_established();
     if (!was_established && !has_ended())

@@ -48,6 +48,8 @@ class client_core : public std::enable_shared_from_this<client_core> {
     std::uint64_t loss_count() const { return loss_count_; }
     /// Why the last attempt of the present outage has failed, if one has.
     const failure& last_fault() const { return last_fault_; }
+    /// Calls back whenever a connection or an attempt at one has failed.
+    void watch_outages(std::function<void()> on_outage) { on_outage_ = std::move(on_outage); }
     void queue_name(std::string_view declared, callback<const failure&, std::string> done) const;
 
     /// Connects; calls back once, when everything is ready or recovery has given up.
@@ -128,6 +130,7 @@ class client_core : public std::enable_shared_from_this<client_core> {
     void on_action(const proto::recovery_action::give_up& action);
     void tell_recovered(bool was_open);
     void wake_at(time_point when);
+    void note_fault(failure fault);
     void on_attempted(const failure& result);
     void on_lost(const failure& what);
     bool has_ended() const { return state_ == state::ended; }
@@ -164,7 +167,7 @@ class client_core : public std::enable_shared_from_this<client_core> {
     void tell(any_client_event event);
     void print_if_unobserved(std::string_view line) const;
     void note_interrupted_replay(const close_reason& reason);
-    void warn_of_qos();
+    void warn_if_ineffective(method_id method);
 
     // client_requests.cpp
     void send_request(proto::encoded_method method, operation_id operation, reply_callback done);
@@ -177,6 +180,7 @@ class client_core : public std::enable_shared_from_this<client_core> {
     void leave(const std::shared_ptr<channel_core>& used);
     void get(proto::encoded_method method, operation_id operation, reply_callback done);
     void leave_getter(proto::channel_id which, bool is_sound);
+    void leave_idle_getters();
     void make_room();
 
     std::shared_ptr<completion_queue> queue_;
@@ -199,6 +203,8 @@ class client_core : public std::enable_shared_from_this<client_core> {
     std::deque<waiting_request> waiting_requests_;
     unsigned interrupted_replay_count_ = 0; ///< in the present outage
     bool has_warned_of_qos_ = false;
+    bool has_warned_of_transactions_ = false;
+    std::function<void()> on_outage_;
 
     std::size_t endpoint_ = 0; ///< of the present or last attempt
     failure last_fault_;       ///< of the present outage

@@ -58,14 +58,22 @@ void client_core::note_interrupted_replay(const close_reason& reason) {
         print_if_unobserved("recovery keeps losing its connection: " + describe(reason));
 }
 
-void client_core::warn_of_qos() {
-    constexpr std::string_view warning =
-        "basic.qos through client.request has no effect, because each consumer has its own "
-        "channel; set consumer_options::prefetch_count instead";
-    if (std::exchange(has_warned_of_qos_, true))
-        return;
-    log(*queue_, log_level::warning, warning);
-    print_if_unobserved(warning);
+void client_core::warn_if_ineffective(method_id method) {
+    const auto warn_once = [this](bool& has_warned, std::string_view warning) {
+        if (std::exchange(has_warned, true))
+            return;
+        log(*queue_, log_level::warning, warning);
+        print_if_unobserved(warning);
+    };
+    if (method == spec::basic::qos::id)
+        warn_once(
+            has_warned_of_qos_,
+            "basic.qos through client.request has no effect, because each consumer has its own "
+            "channel; set consumer_options::prefetch_count instead");
+    if (method == spec::tx::select::id || method == spec::tx::commit::id)
+        warn_once(has_warned_of_transactions_,
+                  "a transaction through client.request has no effect on publishers and consumers, "
+                  "which have their own channels; use confirms, or channel.request");
 }
 
 /// Queued with the completions: deliveries of the lost connection may still be among them.

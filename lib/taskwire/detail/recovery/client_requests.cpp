@@ -16,14 +16,18 @@ void client_core::open_channel(operation_id operation, channel_callback done) {
     session_->open_channel(operation, std::move(done));
 }
 
-/// Closes the spare request channel if the connection has reached its channel limit.
+/// Closes the idle channels if the connection has reached its channel limit.
 void client_core::make_room() {
-    if (spare_ && !session_->machine().has_free_channel())
+    if (session_->machine().has_free_channel())
+        return;
+    leave_idle_getters();
+    if (spare_)
         leave(std::exchange(spare_, nullptr));
 }
 
 /// The broker refuses a request by closing its channel, so each concurrent request gets its own.
 void client_core::with_channel(operation_id operation, channel_callback use) {
+    leave_idle_getters();
     const auto idle = std::exchange(spare_, nullptr);
     if (idle && !idle->reason())
         return use({}, idle);
@@ -48,8 +52,12 @@ void client_core::leave(const std::shared_ptr<channel_core>& used) {
 
 void client_core::request(proto::encoded_method method, operation_id operation,
                           reply_callback done) {
-    if (method.id == spec::basic::qos::id)
-        warn_of_qos();
+    if (method.id == spec::tx::rollback::id)
+        return done(failure_with(make_error_code(std::errc::operation_not_supported),
+                                 "tx.rollback through client.request cannot take a message back; "
+                                 "a transaction needs channel.request and channel.publish"),
+                    nullptr);
+    warn_if_ineffective(method.id);
     const bool is_restored = is_connected() && recovery_.is_established();
     if (is_restored || has_ended() || options_.request_wait.count() <= 0)
         return send_request(std::move(method), operation, std::move(done));
@@ -134,6 +142,8 @@ void client_core::get(proto::encoded_method method, operation_id operation, repl
                                          const std::shared_ptr<channel_core>& channel) mutable {
         if (open_fault)
             return done(open_fault, nullptr);
+        channel->owner().set_quorum_possible(channel->id(),
+                                             declared_queue{self->topology_, queue}.may_be_quorum);
         const auto epoch = channel->id().epoch;
         ++self->getters_.try_emplace(epoch, getter{std::move(queue), channel})
               .first->second.under_way;
@@ -153,15 +163,25 @@ void client_core::get(proto::encoded_method method, operation_id operation, repl
         with_channel(operation, std::move(send));
 }
 
-/// Releases a basic.get channel once it has no request in flight and no unsettled delivery.
+/// Releases a basic.get channel once it has no request in flight and no unsettled delivery. While
+/// the broker may hold its settlements back, it serves only its own queue: a refusal would drop
+/// them.
 void client_core::leave_getter(proto::channel_id which, bool is_sound) {
     const auto found = getters_.find(which.epoch);
+    const auto& machine = session_->machine();
     if (found == getters_.end() || found->second.under_way != 0 ||
-        session_->machine().unacknowledged_count(which) != 0)
+        machine.unacknowledged_count(which) != 0)
+        return;
+    if (is_sound && machine.needs_commit_wait(which, now()) && machine.has_free_channel())
         return;
     const auto channel = std::move(found->second.on);
     getters_.erase(found);
-    put_aside(channel, is_sound);
+    put_aside(channel, is_sound && !machine.may_hold_back_settlements(which));
+}
+
+void client_core::leave_idle_getters() {
+    for (auto next = getters_.begin(); next != getters_.end();)
+        leave_getter((next++)->second.on->id(), true);
 }
 
 template <class Method>

@@ -257,8 +257,7 @@ void client_core::open_consumer(consumer_request what, operation_id operation,
     core->keep({.on_begun = [this](const std::string& name) { topology_.consumer_began(name); },
                 .on_unbound = [this, id] { on_consumer_unbound(id); },
                 .on_ended = [this, id] { on_consumer_ended(id); },
-                .is_declared_as_non_stream =
-                    std::bind_front(&proto::topology::is_declared_as_non_stream, &topology_),
+                .topology = &topology_,
                 .retry_refused_for = options_.recovery.retry_refused_for});
     consumers_.emplace(id, member<consumer_core>{std::move(core), operation, std::move(done)});
     if (takes_members())

@@ -90,8 +90,8 @@ void channel_core::detach(std::string_view consumer_tag) {
 }
 
 /// Requeues a delivery without a consumer: if dropped, it would stay unacknowledged for ever. One
-/// with an offset waits for the channel to close: RabbitMQ 3.10 closes the connection if a message
-/// of a stream is requeued.
+/// with an offset is for the expected consumer, or waits for the channel to close: RabbitMQ 3.10
+/// closes the connection if a message of a stream is requeued.
 void channel_core::on_delivery(const proto::event::delivery& delivery) {
     if (const auto found = proto::find_consumer(consumers_, delivery.method.consumer_tag);
         found != consumers_.end()) {
@@ -100,6 +100,8 @@ void channel_core::on_delivery(const proto::event::delivery& delivery) {
     }
     if (!delivery.message->properties.headers.value_or(table_view{}).find("x-stream-offset"))
         session_->hand_back(id_, delivery.method.delivery_tag);
+    else if (const auto consumer = expected_.lock())
+        consumer->on_delivery(delivery);
 }
 
 void channel_core::on_returned(const proto::event::returned& returned) {
@@ -138,6 +140,12 @@ void channel_core::on_writable() {
 void channel_core::on_last_write() {
     if (const auto publisher = publisher_)
         publisher->stop_probing();
+}
+
+/// Only consumers without acknowledgements share a channel, and those have nothing to requeue.
+void channel_core::on_closing() {
+    if (!consumers_.empty())
+        consumers_.begin()->second->requeue_unseen();
 }
 
 void channel_core::on_closed(std::shared_ptr<const close_reason> reason) {

@@ -54,6 +54,8 @@ class channel_core : public std::enable_shared_from_this<channel_core> {
     void attach(std::shared_ptr<publisher_core> publisher) { publisher_ = std::move(publisher); }
     void attach(std::shared_ptr<rpc_core> calls) { calls_ = std::move(calls); }
     void attach(std::string consumer_tag, std::shared_ptr<consumer_core> consumer);
+    /// Names the consumer whose consume-ok is due, or none. A stream can deliver before that reply.
+    void expect(std::weak_ptr<consumer_core> consumer) { expected_ = std::move(consumer); }
     void detach(std::string_view consumer_tag);
 
     void on_delivery(const proto::event::delivery& delivery);
@@ -65,6 +67,8 @@ class channel_core : public std::enable_shared_from_this<channel_core> {
     void on_writable();
     /// The connection or the process is about to end.
     void on_last_write();
+    /// The channel or the connection is about to be closed on this side.
+    void on_closing();
     void on_closed(std::shared_ptr<const close_reason> reason);
 
   private:
@@ -77,6 +81,7 @@ class channel_core : public std::enable_shared_from_this<channel_core> {
     std::shared_ptr<rpc_core> calls_;
     /// A consumer has several tags while its prefetch changes.
     std::map<std::string, std::shared_ptr<consumer_core>, std::less<>> consumers_;
+    std::weak_ptr<consumer_core> expected_;
     waiters<> close_waiters_;
     bool flow_active_ = true;
 };

@@ -298,6 +298,8 @@ void session::hold_input_up(bool on) {
 }
 
 void session::close_channel(proto::channel_id where) {
+    if (auto* core = find(where))
+        core->on_closing();
     machine_.close_channel(where, now());
     after_command();
 }
@@ -316,6 +318,9 @@ void session::close(operation_id operation, close_callback done) {
         finish();
     } else if (state_ == state::running) {
         prepare_last_write();
+        for (const auto& each : channels_)
+            if (each)
+                each->on_closing();
         machine_.close(now());
         after_command();
     }

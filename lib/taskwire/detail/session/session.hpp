@@ -56,6 +56,13 @@ class session final : public connection_core, public std::enable_shared_from_thi
         machine_.cancel_no_wait(where, consumer_tag);
         after_command();
     }
+    void set_quorum_possible(proto::channel_id where, bool is_possible) {
+        machine_.set_quorum_possible(where, is_possible);
+    }
+    /// Only for `channel_core::on_closing`: the close writes what this queues.
+    void requeue_unseen(proto::channel_id where, std::uint64_t last_seen_tag, bool may_cancel) {
+        machine_.requeue_unseen(where, last_seen_tag, may_cancel, now());
+    }
     /// Of a large body, the part that the socket takes at once is not copied; a given one never is.
     proto::publish_result publish(proto::channel_id where, const proto::message_head& head,
                                   const offered_body& body);

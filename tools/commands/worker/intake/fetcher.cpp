@@ -82,6 +82,7 @@ asio::awaitable<consumer> fetcher::usual_channel() {
         consumer_options options = sink_.options;
         options.arguments = arguments.view();
         options.on_demand = true;
+        options.on_close = on_close::plain; // see ack_receipts
         channel_ = co_await pool_.main().open_consumer(queue_.name, options);
         origin_ = new_origin();
     }

@@ -25,6 +25,7 @@ constexpr int quiet_check_count_max = 50;
 /// Opens a consumer. At a channel limit, makes the services release their channels and tries again.
 asio::awaitable<consumer> open_consumer(connections& pool, work_queue& queue,
                                         consumer_options options) {
+    options.on_close = on_close::plain; // see ack_receipts
     while (true) {
         const table arguments = queue.consumer_arguments;
         options.arguments = arguments.view();

@@ -1,0 +1,71 @@
+// The part of consumer_core that reports what no call would: a message that its queue may soon
+// discard, and a consumer that waits in vain.
+#include <taskwire/detail/consuming/consumer_core.hpp>
+
+#include <taskwire/detail/async/process.hpp>
+#include <taskwire/detail/session/channel_core.hpp>
+#include <taskwire/detail/session/session.hpp>
+#include <taskwire/printable.hpp>
+
+namespace taskwire::detail {
+namespace {
+
+constexpr std::uint64_t default_delivery_limit = 20;
+constexpr std::uint64_t warned_failure_count = 15;
+constexpr std::chrono::seconds stall_time{60};
+
+} // namespace
+
+/// A count above the default limit shows that the queue has another one.
+void consumer_core::note_redelivery(const delivery& message) {
+    const auto failure_count = message.delivery_count();
+    if (failure_count >= tolerated_failure_count)
+        tags_.failed = message.delivery_tag();
+    if (failure_count < warned_failure_count || failure_count > default_delivery_limit ||
+        !declared_.may_be_quorum || declared_.handles_delivery_limit ||
+        std::exchange(has_warned_of_limit_, true))
+        return;
+    const auto source = "queue " + queue_name();
+    const auto warning = "a message has been requeued " + std::to_string(failure_count) +
+                         " times; if the queue has RabbitMQ 4's default delivery limit of " +
+                         std::to_string(default_delivery_limit) +
+                         " and no dead-letter exchange, it will soon discard the message; give the "
+                         "queue a policy with dead-letter-exchange or a higher delivery-limit";
+    if (queue_->records().on_log)
+        log(*queue_, log_level::warning, warning, source);
+    else
+        print_to_stderr(printable(source) + ": " + warning);
+}
+
+/// Called whenever the program waits for a delivery, so that many short waits add up.
+void consumer_core::watch_for_stall() {
+    if (!queue_->records().on_log || has_warned_of_stall_ || ended_ || is_run() ||
+        prefetch_sent_ == 0 || !life_.is(state::consuming))
+        return;
+    const auto& machine = channel_->owner().machine();
+    const auto channel = channel_->id();
+    const progress present{{channel, tags_.received}, machine.unacknowledged_count(channel)};
+    if (present.unacknowledged_count < prefetch_sent_)
+        return;
+    if (std::exchange(progress_, present) != present)
+        stalled_at_ = now() + stall_time;
+
+    if (now() >= stalled_at_) {
+        has_warned_of_stall_ = machine.used_prefetch(channel) >= prefetch_sent_;
+        if (has_warned_of_stall_)
+            log(*queue_, log_level::warning,
+                "no delivery for " + std::to_string(stall_time.count()) +
+                    " s, because unsettled deliveries use up the prefetch of " +
+                    std::to_string(prefetch_sent_) + "; call ack, nack or reject for each delivery",
+                "queue " + queue_name());
+    } else if (!std::exchange(is_stall_timer_armed_, true)) {
+        stall_timer_.expires_at(stalled_at_);
+        stall_timer_.async_wait([self = shared_from_this()](std::error_code stopped) {
+            self->is_stall_timer_armed_ = false;
+            if (!stopped && !self->waiters_.empty())
+                self->watch_for_stall();
+        });
+    }
+}
+
+} // namespace taskwire::detail

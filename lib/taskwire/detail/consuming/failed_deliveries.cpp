@@ -1,0 +1,128 @@
+#include <taskwire/detail/consuming/failed_deliveries.hpp>
+
+#include <algorithm>
+
+namespace taskwire::detail {
+namespace {
+
+/// Well below the 30 minutes within which RabbitMQ expects an acknowledgement.
+constexpr std::chrono::milliseconds deferral_max = std::chrono::minutes{5};
+/// A shorter deferral would be over before the broker has sent the next message.
+constexpr std::chrono::milliseconds deferral_min{10};
+
+} // namespace
+
+std::chrono::milliseconds failed_deliveries::pause_for(const delivery_attempt& attempt) const {
+    return retry_pause(options_, attempt, consumer_->retry_pause_max());
+}
+
+/// Each of the other deferred deliveries can take up one `requeue_pause`. Holding this one for
+/// twice their sum leaves half of the time to healthy messages.
+bool failed_deliveries::try_defer(const delivery_attempt& attempt, bool was_early_retry) {
+    if (!attempt.is_redelivered || held_.size() >= options_.deferred_count_max ||
+        consumer_->has_ended() || consumer_->is_stale(attempt.id))
+        return false;
+    const auto pauses = static_cast<std::chrono::milliseconds::rep>(2 * held_.size() + 1);
+    const auto unit = std::clamp(options_.requeue_pause, deferral_min, deferral_max);
+    const auto shortest = std::max(pause_for(attempt), deferral_min);
+    const auto time = std::min(unit * pauses, deferral_max);
+    const auto earliest = deadline_after(shortest);
+    const bool uses_prefetch = attempt.consumer_tag == consumer_->consumer_tag();
+    add({.id = attempt.id,
+         .due = time > shortest ? deadline_after(time) : earliest,
+         .earliest = earliest,
+         .uses_prefetch = uses_prefetch,
+         .failed_early_retry = was_early_retry});
+    if (uses_prefetch)
+        renew_prefetch_if_used_up();
+    return true;
+}
+
+void failed_deliveries::hold(const delivery_attempt& attempt) {
+    const auto due = deadline_after(pause_for(attempt));
+    add({.id = attempt.id, .due = due, .earliest = due});
+}
+
+bool failed_deliveries::holds(delivery_id message) const {
+    return std::ranges::find(held_, message, &held_delivery::id) != held_.end();
+}
+
+void failed_deliveries::add(const held_delivery& added) {
+    held_.push_back(added);
+    if (held_.size() == 1 || added.due < timer_.expiry())
+        arm_timer();
+}
+
+void failed_deliveries::renew_prefetch_if_used_up() {
+    const auto used = std::ranges::count(held_, true, &held_delivery::uses_prefetch);
+    const auto prefetch = consumer_->options().prefetch_count;
+    const bool leaves_handlers_idle = prefetch != 0 && prefetch - used < options_.concurrency;
+    if (!leaves_handlers_idle || consumer_->has_ready() || !consumer_->may_overlap())
+        return;
+    for (auto& each : held_)
+        each.uses_prefetch = false;
+    consumer_->renew_prefetch();
+}
+
+/// A requeued message cannot be recognised, so the next redeliveries count as the early retries.
+bool failed_deliveries::count_early_retry(bool is_redelivered) {
+    if (early_retries_ == 0 || !is_redelivered)
+        return false;
+    --early_retries_;
+    return true;
+}
+
+/// A success suggests that an outage is over, so each deferred delivery gets one early retry.
+/// Deliveries that have failed their early retry get another only when a redelivery succeeds, two
+/// of them per success. The retries then multiply quickly if they succeed, and stop if they fail.
+void failed_deliveries::on_success(bool is_redelivered) {
+    count_early_retry(is_redelivered);
+    int further_retries = is_redelivered ? 2 : 0;
+    bool has_changed = false;
+    for (auto& each : held_) {
+        if (each.due <= each.earliest || (each.failed_early_retry && further_retries == 0))
+            continue;
+        further_retries -= each.failed_early_retry ? 1 : 0;
+        each.due = each.earliest;
+        each.is_brought_forward = has_changed = true;
+    }
+    if (has_changed)
+        arm_timer();
+}
+
+/// RabbitMQ 4.3 counts a reject as a failure, but not a nack.
+bool failed_deliveries::requeue(delivery_id message) {
+    const auto [channel, tag] = message;
+    const auto result = options_.on_throw == on_throw::requeue_uncounted
+                            ? consumer_->settle(channel, spec::basic::nack{tag, false, true})
+                            : consumer_->settle(channel, spec::basic::reject{tag, true});
+    return result != settle_result::stale;
+}
+
+void failed_deliveries::requeue_due() {
+    const auto due_by = consumer_->has_ended() ? never : now();
+    for (const auto& each : held_) {
+        if (each.due > due_by)
+            continue;
+        requeue(each.id);
+        // The count is capped, because a retry that goes to another consumer never decrements it.
+        if (each.is_brought_forward && early_retries_ < options_.deferred_count_max)
+            ++early_retries_;
+    }
+    std::erase_if(held_,
+                  [this](const held_delivery& each) { return consumer_->is_stale(each.id); });
+    arm_timer();
+}
+
+void failed_deliveries::arm_timer() {
+    timer_.cancel();
+    if (held_.empty())
+        return;
+    timer_.expires_at(std::ranges::min(held_, {}, &held_delivery::due).due);
+    timer_.async_wait([self = shared_from_this()](std::error_code stopped) {
+        if (!stopped)
+            self->requeue_due();
+    });
+}
+
+} // namespace taskwire::detail

@@ -1,0 +1,103 @@
+// The part of loop_consumers that deals with exceptions from the program's `on_delivery`.
+#include <taskwire/detail/loop/loop_consumers.hpp>
+
+namespace taskwire::detail {
+
+/// Runs on the loop's thread. The callback may have handed the delivery on, so nothing is settled.
+/// The check waits for the next `dispatch`, because the program may settle in its catch block.
+void loop_consumers::call_and_rethrow(entry& consumer, delivery&& message) {
+    const auto id = message.id();
+    try {
+        consumer.program.on_delivery(std::move(message));
+    } catch (...) {
+        const auto check = std::bind_front(&loop_consumers::report_if_unsettled, this, id,
+                                           what_of(std::current_exception()));
+        thread_.loop.post([this, check] { thread_.post(check); });
+        throw;
+    }
+}
+
+void loop_consumers::report_if_unsettled(delivery_id message, const std::string& cause) {
+    auto* const consumer = holder_of(message);
+    if (consumer == nullptr || !consumer->program.on_exception)
+        return;
+    const auto report_once = std::exchange(consumer->program.on_exception, {});
+    report_once(failure_with(
+        errc::handler_failed,
+        cause + "; its delivery is unsettled; settle it, or set loop_options::on_throw"));
+}
+
+/// Runs on the loop's thread. Its commands precede the end of the batch, and so that of `consumer`.
+void loop_consumers::call_and_catch(entry& consumer, delivery&& message) {
+    delivery_attempt attempt{message};
+    try {
+        consumer.program.on_delivery(std::move(message));
+    } catch (...) {
+        consumer.has_thrown = true;
+        return thread_.post(std::bind_front(&loop_consumers::on_thrown, this, std::ref(consumer),
+                                            std::move(attempt), what_of(std::current_exception())));
+    }
+    if (consumer.has_thrown)
+        thread_.post([&consumer, is_redelivered = attempt.is_redelivered] {
+            consumer.failed->on_success(is_redelivered);
+        });
+}
+
+void loop_consumers::on_thrown(const entry& consumer, const delivery_attempt& attempt,
+                               const std::string& cause) {
+    auto& core = *consumer.core;
+    const auto fault = failure_with(errc::handler_failed, cause);
+    if (client_.queue().records().on_log)
+        log(client_.queue(), log_level::warning, describe(fault), "queue " + core.queue_name());
+    else
+        consumer.program.on_exception(fault);
+    if (!core.may_be_from_stream(attempt.is_redelivered) || core.is_certainly_stream())
+        return settle_failed(attempt);
+    core.probe_queue_type(0, [this, attempt](const failure&) { settle_failed(attempt); });
+}
+
+/// As in `consumer::run`, a message of a stream is skipped.
+void loop_consumers::settle_failed(const delivery_attempt& attempt) {
+    const auto* const consumer = holder_of(attempt.id);
+    if (consumer == nullptr)
+        return;
+    const auto [channel, tag] = attempt.id;
+    auto& failed = *consumer->failed;
+    if (consumer->core->is_certainly_stream()) {
+        settle(channel, spec::basic::ack{tag});
+    } else if (failed.options().on_throw == on_throw::reject) {
+        settle(channel, spec::basic::reject{tag, false});
+    } else if (consumer->has_ended) {
+        failed.requeue(attempt.id);
+        remove_if_finished(*consumer);
+    } else if (!failed.try_defer(attempt, failed.on_failure(attempt.is_redelivered))) {
+        failed.hold(attempt);
+    }
+}
+
+/// An `ack_up_to` must not cover a failed delivery that waits for its requeue.
+void loop_consumers::send(entry& consumer, const spec::basic::ack& method) {
+    const auto channel = consumer.channel->id();
+    const auto last = method.delivery_tag;
+    if (method.multiple && consumer.failed && !consumer.core->is_stale({channel, last})) {
+        const auto first = std::exchange(consumer.acknowledged_up_to, last) + 1;
+        if (consumer.failed->size() != 0) {
+            for (auto tag = first; tag <= last; ++tag)
+                if (!consumer.failed->holds({channel, tag}))
+                    consumer.core->settle(channel, spec::basic::ack{tag});
+            return;
+        }
+    }
+    consumer.core->settle(channel, method);
+}
+
+/// Null unless the delivery is still to be settled.
+loop_consumers::entry* loop_consumers::holder_of(delivery_id message) const {
+    const auto found = by_epoch_.find(message.channel.epoch);
+    if (found == by_epoch_.end())
+        return nullptr;
+    const auto& core = *found->second->core;
+    return core.options().no_ack || core.is_stale(message) ? nullptr : found->second;
+}
+
+} // namespace taskwire::detail
