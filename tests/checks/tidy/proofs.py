@@ -8,7 +8,7 @@ import tomllib
 
 GUARANTEES = "tests/GUARANTEES.md"
 PAGES = (GUARANTEES, "tests/FAULTS.md")
-CASE = re.compile(r'TEST_CASE(?:\(|_FIXTURE\(\w+,)\s*((?:"(?:\\.|[^"\\])*"\s*)+)')
+CASE = re.compile(r'TEST_CASE(?:\(|_TEMPLATE\(|_FIXTURE\(\w+,)\s*((?:"(?:\\.|[^"\\])*"\s*)+)')
 METHOD = re.compile(r"^    def (test_\w+)", re.MULTILINE)
 CTEST = re.compile(r"taskwire_add_test\(([\w.-]+)\s")
 

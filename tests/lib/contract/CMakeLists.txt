@@ -1,0 +1,15 @@
+# What all three APIs promise. Each scenario is written once, and runs through each of them.
+if(NOT TARGET taskwire_testing)
+    return()
+endif()
+
+add_executable(contract_test closing_test.cpp settling_test.cpp)
+target_link_libraries(contract_test PRIVATE taskwire::testing taskwire_test_main)
+foreach(api IN ITEMS asio blocking loop)
+    set(cases --test-case=*<${api}>)
+    taskwire_add_test(contract.${api} default BROKER EVERY_VERSION
+        COMMAND ${with_url} $<TARGET_FILE:contract_test> --test-suite=contract ${cases}
+        ENVIRONMENT TASKWIRE_SCENARIO_BROKER_SH=${broker_sh})
+endforeach()
+taskwire_add_test(contract.in-process default THREADED COMMAND contract_test --test-suite=contract)
+taskwire_add_test(contract.stall extra COMMAND contract_test --test-suite=stall)

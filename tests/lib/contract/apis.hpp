@@ -1,0 +1,146 @@
+#pragma once
+
+#include <poll.h>
+
+#include <optional>
+#include <string>
+#include <utility>
+
+#include <doctest/doctest.h>
+
+#include <lib/client.hpp>
+#include <taskwire/blocking.hpp>
+#include <taskwire/client.hpp>
+#include <taskwire/loop_client.hpp>
+
+/// A program with one consumer, in each of the three APIs, behind the same calls.
+namespace taskwire::test {
+
+class asio_api {
+  public:
+    explicit asio_api(const client_options& options)
+        : client_(take(client::open(thread_.executor(), options, use_future))) {}
+
+    table server_properties() { return take(client_.server_properties(use_future)); }
+    void declare(const spec::queue::declare& method) { take(client_.request(method, use_future)); }
+    void consume(std::string_view queue, const consumer_options& options) {
+        consumer_ = take(client_.open_consumer(queue, options, use_future));
+    }
+    std::optional<delivery> next_within(std::chrono::milliseconds time) {
+        return consumer_.next_within(time, use_future).get();
+    }
+    delivery get(std::string_view queue) {
+        return take(client_.request(spec::basic::get{queue}, use_future)).message;
+    }
+
+    void ack(delivery_id message) {
+        if (consumer_)
+            consumer_.ack(message, ignore);
+        else
+            client_.ack(message, ignore);
+    }
+    void nack(delivery_id message, bool requeue) { consumer_.nack(message, requeue, ignore); }
+    void reject(delivery_id message, bool requeue) { consumer_.reject(message, requeue, ignore); }
+
+    void pause() { take(consumer_.pause(use_future)); }
+    void resume() { take(consumer_.resume(use_future)); }
+    void set_prefetch(std::uint16_t count) { take(consumer_.set_prefetch(count, use_future)); }
+    void cancel() { take(consumer_.cancel(use_future)); }
+    void close_consumer() { take(consumer_.close(use_future)); }
+    void close() { take(client_.close(use_future)); }
+
+  private:
+    static constexpr auto ignore = [](settle_result) {};
+
+    client_thread thread_;
+    client client_;
+    consumer consumer_;
+};
+
+class blocking_api {
+  public:
+    explicit blocking_api(const client_options& options) : client_(options) {}
+
+    void declare(const spec::queue::declare& method) { client_.request(method); }
+    void consume(std::string_view queue, const consumer_options& options) {
+        consumer_ = client_.open_consumer(queue, options);
+    }
+    std::optional<delivery> next_within(std::chrono::milliseconds time) {
+        return consumer_.next_within(time);
+    }
+    delivery get(std::string_view queue) {
+        return client_.request(spec::basic::get{queue}).message;
+    }
+
+    void ack(delivery_id message) { consumer_ ? consumer_.ack(message) : client_.ack(message); }
+    void nack(delivery_id message, bool requeue) { consumer_.nack(message, requeue); }
+    void reject(delivery_id message, bool requeue) { consumer_.reject(message, requeue); }
+
+    void pause() { consumer_.pause(); }
+    void resume() { consumer_.resume(); }
+    void set_prefetch(std::uint16_t count) { consumer_.set_prefetch(count); }
+    void cancel() { consumer_.cancel(); }
+    void close_consumer() { consumer_.close(); }
+    void close() { client_.close(); }
+
+  private:
+    blocking::client client_;
+    blocking::consumer consumer_;
+};
+
+/// It dispatches one callback at a time, so the program sees only the deliveries that it asks for.
+class loop_api {
+  public:
+    explicit loop_api(const client_options& options)
+        : client_(options, {.on_error = [](const failure& fault) { FAIL_CHECK(describe(fault)); },
+                            .dispatch_count_max = 1}) {}
+
+    void declare(const spec::queue::declare& method) { client_.request(method); }
+    void consume(std::string_view queue, const consumer_options& options) {
+        consumer_ = client_.consume(queue, options,
+                                    [this](delivery message) { arrived_ = std::move(message); });
+    }
+    std::optional<delivery> next_within(std::chrono::milliseconds time) {
+        run_until([this] { return arrived_.has_value(); }, time);
+        return std::exchange(arrived_, std::nullopt);
+    }
+    delivery get(std::string_view queue) {
+        client_.request(spec::basic::get{queue},
+                        [this](const failure&, got reply) { arrived_ = std::move(reply.message); });
+        return next_within(patience).value();
+    }
+
+    void ack(delivery_id message) { client_.ack(message); }
+    void nack(delivery_id message, bool requeue) { client_.nack(message, requeue); }
+    void reject(delivery_id message, bool requeue) { client_.reject(message, requeue); }
+
+    void pause() { client_.pause(consumer_); }
+    void resume() { client_.resume(consumer_); }
+    void set_prefetch(std::uint16_t count) { client_.set_prefetch(consumer_, count); }
+    void cancel() { client_.cancel(consumer_); }
+    /// A consumer of this API has no close of its own.
+    void close_consumer() { close(); }
+    void close() {
+        client_.close();
+        run_until([this] { return client_.is_closed(); }, patience);
+        REQUIRE(client_.is_closed());
+    }
+
+  private:
+    template <class Condition>
+    void run_until(Condition is_met, std::chrono::milliseconds silence_max) {
+        pollfd watched{.fd = client_.descriptor(), .events = POLLIN, .revents = 0};
+        while (!is_met() && ::poll(&watched, 1, static_cast<int>(silence_max.count())) > 0)
+            client_.dispatch();
+    }
+
+    std::optional<delivery> arrived_;
+    loop_client client_;
+    loop_client::consumer_id consumer_;
+};
+
+} // namespace taskwire::test
+
+TYPE_TO_STRING_AS("asio", taskwire::test::asio_api);
+TYPE_TO_STRING_AS("blocking", taskwire::test::blocking_api);
+TYPE_TO_STRING_AS("loop", taskwire::test::loop_api);

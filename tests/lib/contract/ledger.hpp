@@ -1,0 +1,120 @@
+#pragma once
+
+#include <array>
+#include <map>
+#include <set>
+#include <string>
+
+#include <lib/testing/site.hpp>
+#include <taskwire/detail/session/server_version.hpp>
+
+#include "apis.hpp"
+
+namespace taskwire::test {
+
+/// The circumstances of a scenario.
+struct setting {
+    std::string queue_type = "quorum";
+    consumer_options options{};
+    bool has_second_consumer = false;
+};
+
+template <class Scenario>
+void in_every_setting(const Scenario& scenario) {
+    for (const std::string queue_type : {"classic", "quorum"})
+        for (const auto& options : {consumer_options{}, consumer_options{.prefetch_count = 200}})
+            for (const bool has_second_consumer : {false, true}) {
+                CAPTURE(queue_type);
+                CAPTURE(options.prefetch_count);
+                CAPTURE(has_second_consumer);
+                scenario(setting{queue_type, options, has_second_consumer});
+            }
+}
+
+/// Can the broker take a message back without counting a failure?
+inline bool has_free_requeue(const client_options& options) {
+    const auto properties = asio_api{options}.server_properties();
+    return detail::server_version(properties) >= std::array{4U, 3U, 0U};
+}
+
+/// A queue with the confirmed messages "0", "1" and so on, and the judge of a scenario: each of
+/// them is handled or still in the queue, and none is both.
+class message_ledger : public site {
+  public:
+    message_ledger(const setting& chosen, int message_count, table arguments = {})
+        : arguments_(arguments.append("x-queue-type", chosen.queue_type)),
+          queue_(new_queue(arguments_)),
+          options_(chosen.options) {
+        if (chosen.has_second_consumer) { // it holds one message, and so takes no other
+            fill(queue_, {"held"});
+            second_consumer_ = client.open_consumer(queue_);
+            take(second_consumer_);
+        }
+        const blocking::batch messages{publisher};
+        for (int number = 0; number < message_count; ++number)
+            messages.publish({.routing_key = queue_}, {},
+                             *unhandled_.insert(std::to_string(number)).first);
+        REQUIRE(messages.wait().empty());
+    }
+
+    const std::string& queue() const { return queue_; }
+    spec::queue::declare declaration() const {
+        return {.queue = queue_, .durable = true, .arguments = arguments_};
+    }
+    template <class Api>
+    void declare_and_consume(Api& program) const {
+        program.declare(declaration());
+        program.consume(queue_, options_);
+    }
+
+    void note_handled(const delivery& message) {
+        CHECK(unhandled_.erase(std::string{message.body()}) == 1);
+    }
+
+    /// A quorum queue counts a consumer until it has committed or requeued its deliveries.
+    void await_consumer_end() const {
+        const auto deadline = std::chrono::steady_clock::now() + patience;
+        const spec::queue::declare check{.queue = queue_, .passive = true};
+        while (client.request(check)->consumer_count > (second_consumer_ ? 1U : 0U))
+            REQUIRE(std::chrono::steady_clock::now() < deadline);
+    }
+
+    /// Judges the queue after the program's end. Returns the delivery counts that are not zero.
+    std::map<std::string, std::uint64_t> judge() {
+        await_consumer_end();
+        fill(queue_, {*unhandled_.insert("last").first});
+        const auto reader = client.open_consumer(queue_, {.prefetch_count = 0});
+        std::map<std::string, std::uint64_t> failures;
+        int repeated_count = 0;
+        while (!unhandled_.empty()) {
+            const auto message = reader.next_within(patience);
+            REQUIRE_MESSAGE(message.has_value(), "lost messages: ", unhandled_.size());
+            const std::string body{message->body()};
+            repeated_count += unhandled_.erase(body) == 0 ? 1 : 0;
+            if (message->delivery_count() != 0)
+                failures[body] = message->delivery_count();
+        }
+        CHECK(repeated_count == 0);
+        return failures;
+    }
+
+  private:
+    table arguments_;
+    std::string queue_;
+    consumer_options options_;
+    blocking::consumer second_consumer_;
+    std::set<std::string> unhandled_;
+};
+
+template <class Api>
+delivery next_of(Api& program) {
+    return program.next_within(patience).value();
+}
+
+template <class Api>
+void handle(Api& program, message_ledger& ledger, const delivery& message) {
+    program.ack(message);
+    ledger.note_handled(message);
+}
+
+} // namespace taskwire::test

@@ -1,0 +1,109 @@
+#include <atomic>
+#include <future>
+
+#include <lib/blocking/captured_stderr.hpp>
+
+#include "ledger.hpp"
+
+/// Settlements, pauses, and the warnings of a consumer.
+namespace taskwire::test {
+namespace {
+
+/// Counts the warnings that contain `words`.
+client_options counting(client_options options, const char* words, std::atomic<int>& count) {
+    options.connect.on_log = [words, &count](log_level level, std::string_view text, auto) {
+        count += level == log_level::warning && text.find(words) != std::string_view::npos ? 1 : 0;
+    };
+    return options;
+}
+
+/// Takes a delivery, and waits over a minute for the next, in steps of that length.
+template <class Api>
+int count_stall_warnings(std::uint16_t prefetch, std::chrono::seconds step) {
+    std::atomic<int> count = 0;
+    message_ledger ledger{{.options = {.prefetch_count = prefetch}}, 1};
+    Api program{counting(ledger.broker.options(), "use up the prefetch", count)};
+    ledger.declare_and_consume(program);
+    const delivery_id forgotten = next_of(program);
+    for (auto waited = 0s; waited < 64s; waited += step)
+        CHECK_FALSE(program.next_within(step));
+    program.nack(forgotten, true);
+    handle(program, ledger, next_of(program));
+    program.close();
+    return count;
+}
+
+TEST_SUITE("contract") {
+    TEST_CASE_TEMPLATE("nack and reject requeue or discard, as they are told", Api, asio_api,
+                       blocking_api, loop_api) {
+        in_every_setting([](const setting& chosen) {
+            for (const auto settle : {&Api::nack, &Api::reject}) {
+                message_ledger ledger{chosen, 1};
+                Api program{ledger.broker.options()};
+                ledger.declare_and_consume(program);
+                (program.*settle)(next_of(program), true);
+                const auto repeated = next_of(program);
+                CHECK(repeated.redelivered());
+                (program.*settle)(repeated, false);
+                ledger.note_handled(repeated);
+                program.close();
+                ledger.judge();
+            }
+        });
+    }
+
+    TEST_CASE_TEMPLATE("a consumer with the longest tag resumes and changes its prefetch", Api,
+                       asio_api, blocking_api, loop_api) {
+        const std::string tag = std::string(252, 'x') + "\xe2\x82\xac";
+        message_ledger ledger{{.options = {.consumer_tag = tag}}, 6};
+        Api program{ledger.broker.options()};
+        ledger.declare_and_consume(program);
+        CHECK(next_of(program).consumer_tag() == tag);
+        program.pause();
+        program.resume();
+        CHECK(next_of(program).consumer_tag() == std::string(252, 'x') + "-2");
+        program.set_prefetch(3);
+        for (const auto* body : {"2", "3", "4"})
+            CHECK(next_of(program).body() == body);
+        program.close();
+        ledger.judge();
+    }
+
+    TEST_CASE_TEMPLATE("a message near the delivery limit is reported once", Api, asio_api,
+                       blocking_api, loop_api) {
+        const auto fail_often = [](int failure_count, const table& arguments, bool has_log) {
+            std::atomic<int> logged_count = 0;
+            message_ledger ledger{{}, 1, arguments};
+            const captured_stderr output;
+            const auto options = ledger.broker.options();
+            {
+                Api program{has_log ? counting(options, "delivery limit", logged_count) : options};
+                ledger.declare_and_consume(program);
+                for (int count = 0; count < failure_count; ++count)
+                    program.reject(next_of(program), true);
+                handle(program, ledger, next_of(program));
+                program.close();
+            }
+            return std::to_string(logged_count) + " logged, " +
+                   std::to_string(std::ranges::count(output.text(), '\n')) + " printed";
+        };
+        CHECK(fail_often(14, {}, false) == "0 logged, 0 printed");
+        CHECK(fail_often(18, {}, false) == "0 logged, 1 printed");
+        CHECK(fail_often(18, {}, true) == "1 logged, 0 printed");
+        CHECK(fail_often(18, {{"x-delivery-limit", 100}}, false) == "0 logged, 0 printed");
+    }
+}
+
+TEST_SUITE("stall") {
+    TEST_CASE("a forgotten acknowledgement is logged once, if it stalls the consumer") {
+        std::array stalled{aside([] { return count_stall_warnings<asio_api>(1, 64s); }),
+                           aside([] { return count_stall_warnings<blocking_api>(1, 2s); }),
+                           aside([] { return count_stall_warnings<loop_api>(1, 2s); })};
+        CHECK(count_stall_warnings<blocking_api>(2, 64s) == 0);
+        for (auto& count : stalled)
+            CHECK(count.get() == 1);
+    }
+}
+
+} // namespace
+} // namespace taskwire::test
