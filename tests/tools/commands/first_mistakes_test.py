@@ -47,6 +47,7 @@ class FirstMistakes(AdminCase):
         self.assertNotIn("--failed-queue", self.taskwire("failed", self.queue)[1])
         self.publish("order")
         self.assertIn(f"--failed-queue={self.queue} QUEUE", self.taskwire("failed", self.queue)[1])
+        self.assertNotIn("--failed-queue", self.taskwire("failed", self.queue, "retry", "all")[1])
         self.channel.queue_declare(self.failed, durable=True)
         self.assertNotIn("--failed-queue", self.taskwire("failed", self.queue)[1])
 

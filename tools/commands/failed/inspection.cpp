@@ -186,7 +186,8 @@ asio::awaitable<void> inspection::explain_missing_queue() {
     const bool has_worked = co_await may_exist(client_, options_.queue);
     if (has_worked && options_.failed_queue == failed_queue_of(options_.queue)) {
         has_looked_ = true;
-        co_await suggest_failed_queue_option();
+        if (options_.what == action::list)
+            co_await suggest_failed_queue_option();
         co_return;
     }
     const std::string& name = has_worked ? options_.failed_queue : options_.queue;

@@ -176,6 +176,10 @@ class peeker {
         const std::uint64_t copied = pass_.replaced_count();
         if (copied == 0)
             return {};
+        if (const auto count = pass_.reader().count();
+            count && copied >= *count && pass_.reader().read() > *count)
+            return "; all were copied, which restarts any TTL; new tasks may have changed the "
+                   "order";
         if (copied >= ready_count())
             return "; all were copied in order, which restarts any TTL (see --quick)";
         return fmt::format("; {} moved to the end of the queue{}", grouped(copied),

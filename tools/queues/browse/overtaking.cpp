@@ -24,7 +24,11 @@ void overtaking::on_task(const delivery& task) {
     if (!is_older || priority > lowest_priority_)
         ++possible_arrivals_[priority];
     lowest_priority_ = std::min(lowest_priority_, priority);
+    highest_priority_ = std::max(highest_priority_, priority);
     ++task_count_;
+    if (since)
+        ++(*since <= std::chrono::floor<std::chrono::milliseconds>(started_at_) ? earlier_count_
+                                                                                : later_count_);
 }
 
 void overtaking::on_repeat(const delivery& task) {
@@ -36,7 +40,15 @@ bool overtaking::is_urgent(int priority) const {
            std::min(default_priority_, lowest_priority_);
 }
 
+bool overtaking::has_passed_end() const {
+    const bool is_ordinary = has_one_priority() && later_count_ < task_count_;
+    return !is_urgent(lowest_repeat_priority_) ||
+           (is_ordinary && lowest_repeat_priority_ == lowest_priority_);
+}
+
 bool overtaking::may_hide_tasks(std::uint64_t start_count) const {
+    if (has_one_priority() && earlier_count_ >= start_count)
+        return false;
     std::uint64_t urgent_count = 0;
     for (const auto& [priority, count] : possible_arrivals_)
         urgent_count += is_urgent(priority) ? count : 0;

@@ -14,9 +14,11 @@ namespace taskwire::tools::browse {
 ///
 /// A task is *urgent* if its priority is above the queue's default, or above that of another task.
 /// An urgent task does not count, unless it is older than the pass and came in priority order.
+/// If old and new tasks all have one priority, that is the queue's ordinary one.
 class overtaking {
   public:
-    /// `default_priority` is what the queue gives to a task without one.
+    /// `default_priority` is what the queue gives to a task without one. Construct it right after
+    /// the tasks are counted.
     explicit overtaking(int default_priority = 0);
 
     /// For a task that the pass reads for the first time.
@@ -27,18 +29,22 @@ class overtaking {
     /// A negative `priority` means none.
     bool is_urgent(int priority) const;
     /// True if a copy that is not urgent has come back. It was behind all older tasks.
-    bool has_passed_end() const { return !is_urgent(lowest_repeat_priority_); }
+    bool has_passed_end() const;
     /// True if some of the `start_count` tasks may still be unread.
     bool may_hide_tasks(std::uint64_t start_count) const;
 
   private:
+    bool has_one_priority() const { return lowest_priority_ == highest_priority_; }
     int effective_priority(const delivery& task) const;
 
     int default_priority_;
     std::chrono::system_clock::duration started_at_; // since 1970
     int lowest_priority_ = std::numeric_limits<int>::max();
+    int highest_priority_ = 0;
     int lowest_repeat_priority_ = std::numeric_limits<int>::max();
     std::uint64_t task_count_ = 0;
+    std::uint64_t earlier_count_ = 0;                // tasks with a timestamp before the start
+    std::uint64_t later_count_ = 0;                  // and after it
     std::map<int, std::uint64_t> possible_arrivals_; // by priority
 };
 

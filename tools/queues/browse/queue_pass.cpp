@@ -45,8 +45,7 @@ asio::awaitable<pass_end> queue_pass::run(client main_client, pass_plan plan) {
     std::exception_ptr thrown;
     try {
         const table server = co_await main_client.server_properties();
-        overtaking_ = overtaking(default_priority_of(plan_.is_classic, version_of(server)));
-        end = co_await prepare();
+        end = co_await prepare(default_priority_of(plan_.is_classic, version_of(server)));
         if (end == pass_end::read)
             co_await read_all();
     } catch (const error&) {
@@ -60,7 +59,7 @@ asio::awaitable<pass_end> queue_pass::run(client main_client, pass_plan plan) {
     co_return end;
 }
 
-asio::awaitable<pass_end> queue_pass::prepare() {
+asio::awaitable<pass_end> queue_pass::prepare(int default_priority) {
     if (refusal_may_overflow(plan_.queue, copies_.broker(), not_found_text_size)) {
         const auto counts = co_await read_counts(copies_, plan_.queue);
         if (!counts)
@@ -69,6 +68,7 @@ asio::awaitable<pass_end> queue_pass::prepare() {
     const bool exists = co_await reader_->open();
     if (!exists)
         co_return pass_end::no_such_queue;
+    overtaking_ = overtaking(default_priority);
     if (plan_.limit)
         reader_->limit(*plan_.limit);
     if (plan_.approve) {

@@ -93,7 +93,7 @@ class queue_pass {
     int signal() const { return signal_; }
 
   private:
-    asio::awaitable<pass_end> prepare();
+    asio::awaitable<pass_end> prepare(int default_priority);
     asio::awaitable<bool> has_alarm();
     asio::awaitable<void> read_all();
     asio::awaitable<void> read_round();

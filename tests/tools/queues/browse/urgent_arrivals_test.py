@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """A search finds the tasks that were in the queue at its start, although new ones overtake them."""
 import itertools
+import time
 
 import worker_support
 from scripted_broker import CONSUME
@@ -86,6 +87,12 @@ class UrgentArrivals(SelectionCase):
         self.publish(*["urgent"] * 10, priority=9)
         self.publish(*numbers(20), *WANTED)
         self.search(itertools.repeat(["new"] * 3), "move", "--match", "wanted", self.queue, self.failed)
+        self.assertEqual(self.bodies(self.failed), WANTED)
+
+    def test_arrivals_with_the_priority_of_all_other_tasks_are_not_read(self):
+        self.publish(*numbers(20), *WANTED, priority=9, timestamp=int(time.time()))
+        self.search(itertools.repeat(["wanted-later"]), "move", "--match", "wanted", self.queue, self.failed,
+                    priority=9)
         self.assertEqual(self.bodies(self.failed), WANTED)
 
     def test_priorities_alone_keep_the_order(self):
