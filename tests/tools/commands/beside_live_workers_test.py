@@ -18,14 +18,13 @@ import time
 import unittest
 
 import worker_support
-from admin_support import AdminCase
+from admin_support import WITHIN, AdminCase
 from harness.process import spawn
 
 IS_LONG = os.environ.get("TASKWIRE_TEST_LONG") == "1"
 FIRST_SEED = int(os.environ.get("TASKWIRE_TEST_SEED") or (time.time() if IS_LONG else 1))
 RUN_COUNT = int(os.environ.get("TASKWIRE_TEST_RUNS") or (20 if IS_LONG else 2))
 RETRY = ("--retry", "100ms")
-WITHIN = ("--within", "10s")  # for a loaded machine
 
 # A task's name says how it ends. A batch that would fail does nothing, and its tasks then run alone.
 ATTEMPT = """attempt() {

@@ -8,6 +8,9 @@ from method_proxy import MethodProxy
 from scripted_broker import PUBLISH
 from worker_support import PATIENCE_S, Gate, WorkerCase, until
 
+# A worker opens a connection to answer a roll call. On a loaded machine that can take longer than the default.
+WITHIN = ("--within", "10s")
+
 
 class AdminCase(WorkerCase):
     def program(self, subcommand, *arguments):

@@ -14,13 +14,12 @@ import uuid
 import pika
 
 import worker_support
-from admin_support import AdminCase
+from admin_support import WITHIN, AdminCase
 from harness.process import spawn
 from method_proxy import MethodProxy
 from scripted_broker import PUBLISH
 from worker_support import PATIENCE_S, until
 
-WITHIN = ("--within", "10s")  # for a loaded machine
 
 
 class CancelCase(AdminCase):

@@ -2,7 +2,7 @@
 import json
 
 import worker_support
-from admin_support import AdminCase
+from admin_support import WITHIN, AdminCase
 from scripted_broker import CLOSE, DECLARE, DECLARE_EXCHANGE, DECLARE_OK, Server, closing, method, short
 from worker_support import OwnBrokerCase, until
 
@@ -23,7 +23,7 @@ class Pause(AdminCase):
         self.until_status(running=1, other_consumers=0)
         gate.let_go(3)
         self.until_status(ready=2, running=0, paused=True, consumers=0)
-        answer = self.status()["workers"][0]
+        answer = self.status(*WITHIN)["workers"][0]
         self.assertEqual((answer["done"], answer["not_ready"]), (1, f"queue '{self.queue}' is paused"))
         self.taskwire("resume", self.queue)
         self.assertEqual(worker.stdout.read(3), b"abc")
@@ -48,7 +48,8 @@ class Pause(AdminCase):
         worker = self.start("--queue", f"{self.queue},{other}", "--", *ECHO)
         self.assertEqual(worker.stdout.readline(), b"active\n")
         self.until_status(ready=1, workers=1)
-        self.assertIsNone(json.loads(self.taskwire("status", "--json", other)[0])["workers"][0]["not_ready"])
+        report, = json.loads(self.taskwire("status", "--json", *WITHIN, other)[0])["workers"]
+        self.assertIsNone(report["not_ready"])
         self.taskwire("resume", self.queue)
         self.assertEqual(worker.stdout.readline(), b"paused\n")
 
@@ -102,7 +103,8 @@ class BadDay(AdminCase, OwnBrokerCase):
         self.node.do("restart")
         workers.append(self.start(self.queue, *ECHO))
         self.until_status(workers=2, paused=True, ready=2, consumers=0)
-        self.assertEqual([(each["paused"], each["done"]) for each in self.status()["workers"]], [(True, 0)] * 2)
+        self.assertEqual([(each["paused"], each["done"]) for each in self.status(*WITHIN)["workers"]],
+                         [(True, 0)] * 2)
         self.taskwire("resume", self.queue)
         until(lambda: sum(each["done"] for each in self.status()["workers"]) == 2, "both tasks")
 

@@ -7,7 +7,7 @@ import subprocess
 import time
 
 import worker_support
-from admin_support import AdminCase
+from admin_support import WITHIN, AdminCase
 from worker_support import until
 
 HOUR_MS = 3_600_000
@@ -48,11 +48,11 @@ class Status(AdminCase):
         foreign.basic_qos(prefetch_count=1)
         foreign.basic_consume(self.queue, lambda *_: None)
         self.until_status(ready=5, running=None, waiting=3, failed=2, workers=2, other_consumers=2)
-        found = self.status()
+        found = self.status(*WITHIN)
         self.assertEqual(sorted((each["busy"], each["slots"], each["running"]) for each in found["workers"]),
                          [(1, 1, 1), (2, 2, 2)])
         self.assertNotRegex(json.dumps(found), "secret|guest")
-        text = self.taskwire("status", self.queue)[0]
+        text = self.taskwire("status", *WITHIN, self.queue)[0]
         self.assertRegex(text, rf"\n{self.queue} +5 +3\+ +3 +2 +2\+ +active\n")
         self.assertIn("2 consumers", text)
 
@@ -100,7 +100,7 @@ class Status(AdminCase):
         workers = [self.start(self.queue, "true") for _ in range(50)]
         self.until_status(workers=50, running=0)
         workers[0].send_signal(signal.SIGSTOP)
-        found = self.status("--within", "2s")
+        found = self.status(*WITHIN)
         self.assertEqual((len(found["workers"]), found["silent_workers"], found["running"]), (49, 1, None))
 
     def test_an_idle_worker_sends_nothing(self):
@@ -133,7 +133,7 @@ class Stderr(AdminCase):
                                 rf"read -r t _; printf 'a\n10%%\r50%%\n' >&2; {gate.shell()}; echo task-done $t 0")
             self.hear(worker, "50%")
             self.until_status(workers=1)
-            self.assertEqual(self.status()["workers"][0]["oldest_tasks"][0].get("stderr"), expected)
+            self.assertEqual(self.status(*WITHIN)["workers"][0]["oldest_tasks"][0].get("stderr"), expected)
             gate.let_go()
             self.finish(worker, 0)
 

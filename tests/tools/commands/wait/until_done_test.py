@@ -4,7 +4,7 @@ import pty
 import subprocess
 
 import worker_support
-from admin_support import AdminCase
+from admin_support import WITHIN, AdminCase
 from harness.process import spawn
 from terminal import needs_terminal, shown_on
 from worker_support import until
@@ -70,7 +70,7 @@ class Wait(AdminCase):
             foreign.basic_consume(self.queue, lambda *_: None)
         waiting = self.start_waiting()
         self.hear(waiting, "may hold tasks")
-        report, = self.status("--within", "3s")["workers"]
+        report, = self.status(*WITHIN)["workers"]
         worker.kill()
         foreign.close()
         self.assertRaises(subprocess.TimeoutExpired, waiting.wait, 3)
