@@ -2,20 +2,13 @@
 // each result a job for the loop.
 #include <taskwire/loop_client.hpp>
 
-#include <atomic>
-
 #include <taskwire/channel.hpp>
-#include <taskwire/detail/async/process.hpp>
-#include <taskwire/detail/loop/loop_core.hpp>
-#include <taskwire/printable.hpp>
+#include <taskwire/detail/loop/loop_state.hpp>
 
 namespace taskwire {
 namespace {
 
 using detail::dispatch_queue;
-
-/// The longest time that the destructor waits. Half of it is for confirms.
-constexpr std::chrono::milliseconds shutdown_time_max{1'000};
 
 detail::loop_reply copy_reply(method_id request, const proto::event::reply& reply,
                               const detail::client_core& client) {
@@ -33,143 +26,6 @@ void require_argument(bool is_valid, const char* advice) {
 }
 
 } // namespace
-
-struct loop_client::state {
-    using failure_handler = std::function<void(const failure&)>;
-
-    state(client_options connection, loop_options settings)
-        : options(std::move(settings)),
-          thread(std::make_shared<detail::client_thread>(std::exchange(options.on_wake, {}))),
-          loop(thread->loop),
-          on_error(loop.keep(std::exchange(options.on_error, {}))),
-          on_closed(loop.keep(std::exchange(options.on_closed, {}))),
-          core(thread, std::move(connection), options.publisher) {}
-
-    /// Calls the program's callback for the end of an operation. If there is none, a failure goes
-    /// to `on_error`. Only for jobs of the loop.
-    template <class Callback, class... Results>
-    void complete(dispatch_queue::key<Callback> key, std::string_view subject, const failure& fault,
-                  Results&&... results) {
-        if (const auto done = loop.take(key); *done)
-            (*done)(fault, std::forward<Results>(results)...);
-        else if (fault)
-            report(subject, fault);
-    }
-
-    /// Returns a callback for the client's thread that completes an operation without a result.
-    auto completion(callback<const failure&> on_done, std::string_view subject) {
-        return [this, subject, key = loop.keep(std::move(on_done))](const failure& fault) {
-            loop.post([this, subject, key, fault] { complete(key, subject, fault); });
-        };
-    }
-
-    template <class Operation, class Argument>
-    void change_consumer(consumer_id consumer, Operation operation, Argument argument,
-                         callback<const failure&> on_done) {
-        if (!on_done) // a change fails only if its consumer ends, which `on_end` reports
-            on_done = [](const failure&) {};
-        const auto change = [=](detail::consumer_core& target, detail::close_callback done) {
-            (target.*operation)(argument, 0, std::move(done));
-        };
-        thread->post([this, consumer, change, done = completion(std::move(on_done), {})] {
-            core.change_consumer(consumer.number, change, done);
-        });
-    }
-
-    void publish(std::uint64_t number, const spec::basic::publish& method,
-                 const spec::basic::properties& properties, body_view body,
-                 callback<publish_outcome> on_outcome) {
-        detail::outgoing message{method, properties, detail::offered_body{body}};
-        const auto key = loop.keep(on_outcome ? std::move(on_outcome) : outcome_reporter(method));
-        const auto done = [this, key](publish_outcome&& outcome) {
-            if (outcome.confirmed())
-                ++unreported_confirm_count;
-            loop.post([this, key, outcome = std::move(outcome)]() mutable {
-                --unconfirmed_count;
-                if (outcome.confirmed())
-                    --unreported_confirm_count;
-                (*loop.take(key))(std::move(outcome));
-            });
-        };
-        ++unconfirmed_count;
-        thread->post([this, number, message = std::move(message), done]() mutable {
-            core.publish(number, std::move(message), done);
-        });
-    }
-
-    /// The callback of a message that was published without one.
-    callback<publish_outcome> outcome_reporter(const spec::basic::publish& method) const {
-        return [this, exchange = std::string{method.exchange},
-                key = std::string{method.routing_key}](const publish_outcome& outcome) {
-            if (outcome.confirmed())
-                return;
-            const auto text = "a message for the exchange '" + exchange + "' with the key '" + key +
-                              "' ended as " + to_string(outcome.status());
-            const bool has_detail =
-                outcome.code().message().find(outcome.text()) == std::string::npos;
-            report(spec::basic::publish::name,
-                   detail::failure_with(outcome.code(),
-                                        has_detail ? text + ": " + outcome.text() : text));
-        };
-    }
-
-    void report(std::string_view subject, const failure& fault) const {
-        if (const auto handler = dispatch_queue::get(on_error); *handler)
-            return (*handler)(fault);
-        detail::print_to_stderr(std::string{subject} + ": " + describe(fault));
-    }
-
-    /// `on_error` gets no subject, so the failure itself has to name the queue.
-    void report_of_consumer(const std::string& queue, const char* event, failure fault) const {
-        const auto subject = "the consumer of '" + printable(queue) + "'" + event;
-        if (*dispatch_queue::get(on_error)) {
-            auto reason = reason_of(fault);
-            reason.text = reason.text.empty() ? subject : reason.text + " (" + subject + ")";
-            fault.reason = std::make_shared<const close_reason>(std::move(reason));
-        }
-        report(subject, fault);
-    }
-
-    template <class Method>
-    void settle(proto::channel_id channel, const Method& method) {
-        thread->post([this, channel, method] {
-            if (core.consumers().is_foreign(channel))
-                loop.post([this] { report_foreign_delivery(Method::name); });
-            else
-                core.consumers().settle(channel, method);
-        });
-    }
-
-    void report_foreign_delivery(std::string_view method) const {
-        report(method, detail::failure_with(make_error_code(std::errc::invalid_argument),
-                                            "settle a delivery on the client that received it"));
-    }
-
-    void shut_down(time_point deadline) {
-        thread->post([this] { core.shut_down(shutdown_time_max / 2); });
-        thread->join(deadline);
-        if (const auto count = unconfirmed_count - unreported_confirm_count; count != 0)
-            detail::print_to_stderr("a loop_client has ended with unconfirmed messages (" +
-                                    std::to_string(count) +
-                                    "); call close, and dispatch until is_closed");
-    }
-
-    loop_options options; ///< without its callbacks
-    const std::shared_ptr<detail::client_thread> thread;
-    dispatch_queue& loop;
-    const dispatch_queue::key<failure_handler> on_error;
-    const dispatch_queue::key<failure_handler> on_closed;
-    detail::loop_core core;
-
-    std::atomic<std::size_t> unconfirmed_count = 0;
-    /// Of `unconfirmed_count`, the messages whose confirm has arrived but is not dispatched yet.
-    std::atomic<std::size_t> unreported_confirm_count = 0;
-    std::atomic<std::uint64_t> last_number = 0; ///< of a consumer or a publisher
-    std::atomic<bool> is_closed = false;
-    const detail::process_mark origin{};
-    /// Shuts the client down in `std::exit`, which does not destroy local variables.
-    detail::exit_listener at_exit = [this](time_point deadline) { shut_down(deadline); };
-};
 
 loop_client::loop_client(client_options options, loop_options loop)
     : state_(std::make_shared<state>(std::move(options), std::move(loop))) {
@@ -193,7 +49,7 @@ loop_client::~loop_client() {
         return;
     const detail::cancellation_deferred uninterrupted;
     state_->loop.close();
-    state_->shut_down(detail::deadline_after(shutdown_time_max));
+    state_->shut_down(detail::deadline_after(state::shutdown_time_max));
 }
 
 loop_client::state& loop_client::usable_state() const {

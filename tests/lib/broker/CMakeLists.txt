@@ -10,6 +10,8 @@ if(TARGET taskwire_client)
         dial_test.cpp
         fault_test.cpp
         handler_failure_test.cpp
+        handler_reply_test.cpp
+        handler_shutdown_test.cpp
         handler_test.cpp
         hooks_test.cpp
         hosted_test.cpp
