@@ -48,8 +48,8 @@ def printed_by_0_2_1(trial):
     return queues, ["|".join(configure), r"^amq\.default$", "|".join(read)]
 
 
-UNKNOWN_TRAITS = r"cannot read the properties"  # edge-cases.md, "Detecting special queues"
-FIRST_START = r"\.schedule' holds no state"  # edge-cases.md, "Schedules"
+UNKNOWN_TRAITS = r"cannot read the properties"  # scheduling.md, "Special queues"
+FIRST_START = r"\.schedule' holds no state"  # cron.md, "As a service"
 
 SITES = [
     Site("open"),

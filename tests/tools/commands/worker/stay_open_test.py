@@ -222,7 +222,7 @@ class Prefetch(StayOpenCase):
 
 
 class Misbehaviour(StayOpenCase):
-    """The table of mistakes in tools/docs/reference.md."""
+    """The mistakes of a handler; see tools/docs/handlers.md."""
 
     def fails(self, error, *command):
         """Checks that two tasks fail with `error`. The second failure shows that the child was replaced."""
