@@ -104,6 +104,19 @@ class Site(unittest.TestCase):
 
         self.assertEqual([name for name in sorted(names) if not is_documented(*name)], [])
 
+    def test_the_main_functions_come_first_and_operators_last(self):
+        source = self.pages[self.site / "api/taskwire-consumer.html"].source
+        names = ["consumer", "open", "next", "ack", "close", "operator bool"]
+        self.assertEqual(sorted(names, key=lambda name: source.index(f"<strong>{name}</strong>")), names)
+
+    def test_the_guides_link_to_the_reference_of_their_api(self):
+        for guide, target in (("README", "publisher"), ("docs/blocking", "blocking-"), ("docs/event-loops", "loop_")):
+            links = self.pages[self.site / f"lib/{guide}.html"].links
+            self.assertTrue(any(f"/api/taskwire-{target}" in url for url in links), guide)
+
+    def test_no_build_file_is_a_page(self):
+        self.assertEqual([file.name for file in self.pages if "CMakeLists" in file.name], [])
+
     def test_a_base_class_has_its_access(self):
         self.assertIn(" : public std::system_error;", self.pages[self.site / "api/taskwire-error.html"].source)
 

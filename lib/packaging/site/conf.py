@@ -10,6 +10,7 @@ HERE = pathlib.Path(__file__).resolve().parent
 ROOT = HERE.parents[2]
 sys.path.insert(0, str(HERE))
 
+import api_links  # noqa: E402
 import manual  # noqa: E402
 import reference  # noqa: E402
 
@@ -44,8 +45,11 @@ class EnglishWithOptions(SearchEnglish):
 def write_sources(app: Any, config: Any) -> None:
     config.html_title = f"taskwire {config.release}"
     folder = pathlib.Path(app.srcdir)
-    pages = manual.pages(ROOT, folder) | reference.pages(ROOT, HERE / "Doxyfile")
-    for name, text in pages.items():
+    api = reference.read(ROOT, HERE / "Doxyfile")
+    urls = api.urls_by_name()
+    for name, text in (manual.pages(ROOT, folder) | api.pages()).items():
+        if api_links.is_guide(name):
+            text = api_links.add_links(name, text, urls)
         (folder / name).parent.mkdir(parents=True, exist_ok=True)
         (folder / f"{name}.md").write_text(text, encoding="utf-8")
 

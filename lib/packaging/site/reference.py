@@ -16,6 +16,10 @@ SECTIONS = {"typedef": "Types", "enum": "Enumerations", "variable": "Values", "f
             "friend": "Functions"}
 UNSPECIFIED = "<em>unspecified</em>"
 LINE_WIDTH = 84
+# These functions come first on a page, in the order in which a program calls them.
+MAIN_FUNCTIONS = ("connect", "open", "open_no_ack", "open_publisher", "open_consumer", "open_channel", "publish",
+                  "publish_again", "ready", "consume", "next", "next_within", "run", "ack", "ack_up_to", "nack",
+                  "reject")
 INTRODUCTION = """
 These names are in the namespace `taskwire`. Start with [`client`](taskwire-client.md) for Asio,
 [`blocking::client`](taskwire-blocking-client.md) for ordinary threads, or
@@ -67,6 +71,16 @@ def raw(text: str) -> str:
 
 def entry(identifier: str, declaration: str, description: str = "") -> str:
     return f'<pre class="declaration" id="{identifier}">{declaration}</pre>\n{description}\n'
+
+
+def rank(compound: Element, member: Element) -> tuple[int, int]:
+    """Sorts constructors first and operators last. Fields keep their order, which initialisers must follow."""
+    name = plain(member.find("name"))
+    if SECTIONS[member.attrib["kind"]] != "Functions" or name == full_name(compound).rpartition("::")[2]:
+        return 0, 0
+    if name in MAIN_FUNCTIONS:
+        return 1, MAIN_FUNCTIONS.index(name)
+    return (3 if re.match(r"operator\b|~", name) else 2), 0
 
 
 class Reference:
@@ -168,7 +182,7 @@ class Reference:
     def member_sections(self, compound: Element) -> str:
         """Overloads share a heading. The search finds headings."""
         sections: dict[str, dict[str, str]] = {title: {} for title in SECTIONS.values()}
-        for member in self.members(compound):
+        for member in sorted(self.members(compound), key=lambda member: rank(compound, member)):
             entries, name = sections[SECTIONS[member.attrib["kind"]]], plain(member.find("name"))
             text = self.member_entry(member)
             if compound.get("kind") == "namespace" and not attribute(member, "location", "file").endswith(".gen.hpp"):
@@ -221,13 +235,24 @@ class Reference:
             text += toctree([page_name(full_name(each)) for each in namespaces])
         return "---\norphan: true\n---\n" + text + self.member_sections(compound)
 
+    def pages(self) -> dict[str, str]:
+        """Returns the Markdown of each page by its name."""
+        return {f"api/{page_name(full_name(each))}": self.page(each) for each in self.public if not is_inline(each)}
 
-def pages(root: pathlib.Path, doxyfile: pathlib.Path) -> dict[str, str]:
-    """Returns the Markdown of each page by its name."""
+    def urls_by_name(self) -> dict[str, str]:
+        """The names lack `taskwire::`. An overloaded name leads to its first declaration."""
+        urls = {short_name(each): self.urls[each.attrib["id"]] for each in self.public}
+        for compound in self.public:
+            page = urls[short_name(compound)].partition("#")[0]
+            for member in self.members(compound):
+                name = f"{full_name(compound)}::{plain(member.find('name'))}".removeprefix("taskwire::")
+                urls.setdefault(name, f"{page}#{member.attrib['id']}")
+        return urls
+
+
+def read(root: pathlib.Path, doxyfile: pathlib.Path) -> Reference:
     with tempfile.TemporaryDirectory() as folder:
         settings = f'{doxyfile.read_text(encoding="utf-8")}OUTPUT_DIRECTORY = "{folder}"\n'
         subprocess.run(["doxygen", "-"], input=settings, text=True, cwd=root, check=True)
         files = sorted(pathlib.Path(folder).glob("xml/*.xml"))
-        reference = Reference([compound for file in files for compound in parse(file).findall("compounddef")])
-    return {f"api/{page_name(full_name(each))}": reference.page(each)
-            for each in reference.public if not is_inline(each)}
+        return Reference([compound for file in files for compound in parse(file).findall("compounddef")])
