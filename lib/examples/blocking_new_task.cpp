@@ -10,7 +10,8 @@ int main(int argc, char** argv) try {
         .queue = "task_queue", .durable = true, .arguments = quorum});
     const auto publisher = client.open_publisher();
     const auto outcome = publisher.publish({.routing_key = "task_queue", .mandatory = true},
-                                           {.delivery_mode = 2}, argc > 1 ? argv[1] : "hello");
+                                           {.delivery_mode = taskwire::delivery_mode::persistent},
+                                           argc > 1 ? argv[1] : "hello");
     std::cout << outcome << '\n';
     return outcome.confirmed() ? 0 : 1;
 } catch (const std::exception& what) {
