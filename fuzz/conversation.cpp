@@ -142,6 +142,7 @@ void conversation::open_channel() {
     hold(channel.number <= machine_.channel_max() && machine_.channel_max() <= channel_max,
          "channels keep to channel_max");
     channels_.push_back(channel);
+    broker_tags_.on_open_queued(channel);
     tags_[channel.epoch].where = channel;
 }
 
@@ -221,6 +222,8 @@ void conversation::settle(input& in) {
     const bool requeue = (what & 8U) != 0;
     switch (what % 4) {
     case 0:
+        if (requeue) // an ack has no other use for this bit
+            return ack_merged(where, tag, what / 8U);
         return settle(where, spec::basic::ack{tag, multiple}, multiple);
     case 1:
         return settle(where, spec::basic::nack{tag, multiple, requeue}, multiple);
@@ -238,6 +241,8 @@ void conversation::settle(proto::channel_id where, const Method& method, bool mu
     const auto queued = machine_.queued_bytes();
     if (machine_.send(where, method))
         return hold(machine_.queued_bytes() == queued, "a refused acknowledgement is no byte");
+    if constexpr (std::same_as<Method, spec::basic::ack>)
+        broker_tags_.on_owner_ack(where, method);
     auto& known = tags_[where.epoch];
     const bool all = multiple && method.delivery_tag == 0;
     if (known.transactional)
@@ -250,6 +255,18 @@ void conversation::settle(proto::channel_id where, const Method& method, bool mu
     else
         known.unacknowledged.erase(known.unacknowledged.begin(),
                                    all ? known.unacknowledged.end() : end);
+}
+
+/// Acknowledges `first_tag` + n for each set bit n, without a write in between.
+void conversation::ack_merged(proto::channel_id where, std::uint64_t first_tag, unsigned tag_bits) {
+    for (auto tag = first_tag; tag_bits != 0; ++tag, tag_bits /= 2) {
+        if (tag_bits % 2 == 0 || machine_.ack_merged(where, tag))
+            continue;
+        broker_tags_.on_owner_ack(where, {tag});
+        auto& known = tags_[where.epoch];
+        hold(known.transactional || known.unacknowledged.erase(tag) == 1,
+             "only a delivery that waits for it is acknowledged");
+    }
 }
 
 /// Tenths of a second; from 200 on, as many seconds more.
@@ -297,6 +314,7 @@ void conversation::write() {
         bytes.resize(std::min(bytes.size(), write_max_));
     bytes_.feed(bytes, [this](const frame& each) {
         check_body(each);
+        broker_tags_.on_written(each);
         peer_.wrote(each);
     });
     machine_.sent(bytes.size(), now_);
@@ -364,6 +382,7 @@ void conversation::note_delivery(proto::channel_id where, std::uint64_t tag,
                                  const proto::content& message) {
     hold(message.body.size() <= message_size_max, "a body keeps to message_size_max");
     tags_[where.epoch].unacknowledged.insert(tag);
+    broker_tags_.on_delivery(where, tag);
 }
 
 } // namespace taskwire::fuzz

@@ -10,12 +10,13 @@
 #include <support/judge.hpp>
 #include <taskwire/proto/connection.hpp>
 
+#include "broker_tags.hpp"
 #include "input.hpp"
 
 namespace taskwire::fuzz {
 
 /// A machine with an owner that sends any command at any time, and the rules that hold whatever the
-/// peer sends: those of support/judge.hpp, and
+/// peer sends: those of support/judge.hpp and broker_tags.hpp, and
 /// - a publish is settled once, a delivery acknowledged once, on the channel of their own epoch;
 /// - polling allocates no more than the options allow to buffer;
 /// - connection.close is queued before a violation is reported;
@@ -62,6 +63,7 @@ class conversation {
     void settle(input& in);
     template <class Method>
     void settle(proto::channel_id where, const Method& method, bool multiple);
+    void ack_merged(proto::channel_id where, std::uint64_t first_tag, unsigned tag_bits);
     void pass(std::uint8_t amount);
     void drain();
     void write();
@@ -77,6 +79,7 @@ class conversation {
     proto::connection machine_;
     test::client_judge bytes_;
     test::event_judge events_;
+    broker_tags broker_tags_;
     std::vector<proto::channel_id> channels_;
     std::map<std::uint64_t, tags> tags_;           ///< by epoch
     std::map<std::uint16_t, std::size_t> body_at_; ///< bytes of it that were written, by channel

@@ -93,7 +93,7 @@ class Owner:
             return command(CLOSE_CHANNEL) + self.pick(channel)
         if name in ((60, 80), (60, 120), (60, 90)):
             bits = arguments[8]
-            what = {80: (bits & 1) * 4, 120: 1 + (bits & 1) * 4 + (bits & 2) * 4,
+            what = {80: 4 if bits & 1 else 8, 120: 1 + (bits & 1) * 4 + (bits & 2) * 4,
                     90: 2 + (bits & 1) * 8}[name[1]]
             return command(SETTLE) + self.pick(channel) + bytes([what, arguments[7]])
         if name == (60, 100):
@@ -149,6 +149,8 @@ def composed():
     yield "messages-interleaved", (opened + command(OPEN_CHANNEL) + answer(1) +
                                    bytes([CHUNKS, 255]) + deliver(0, 2) + deliver(1, 255) +
                                    bytes([CHUNKS, 0]) + deliver(0, 255))
+    yield "acks-merged", (opened + command(USUAL, 0, 1, 0) + answer(0) + deliver(0, 255) * 5 +
+                          command(SETTLE, 0, 0b11011000, 1))
     yield "answers-unread", opened + command(WRITES, 255) + bytes([FLOW, 0, 255])
     yield "secret-late", opened + command(USUAL, 255, 6, 0) + command(PASS, 255)
     yield "first-confirm-late", (confirming + command(PUBLISH_MANY, 0, 200) +

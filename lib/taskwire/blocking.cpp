@@ -169,7 +169,7 @@ void consumer::cancel(timeout within) const {
 }
 
 void consumer::close(timeout within) const {
-    await_operation(state_, "the consumer to close", within, &consumer_core::close);
+    await_close(state_, "the consumer to close", within);
 }
 
 // --- rpc_client

@@ -257,9 +257,9 @@ void client::stop_on_signals(std::initializer_list<int> numbers) const {
 }
 
 void client::close(timeout within) const {
-    await_operation(state_,
-                    "the connection to close; unconfirmed messages and tasks may not have arrived",
-                    within, &client_core::close);
+    await_close(state_,
+                "the connection to close; unconfirmed messages and tasks may not have arrived",
+                within);
 }
 
 } // namespace taskwire::blocking

@@ -74,6 +74,10 @@ class connect_options {
     /// Called on the connection's strand after each login, with the endpoint that has accepted it.
     /// Must not throw.
     std::function<void(const endpoint&)> on_connected;
+
+    /// A consumer's consecutive acknowledgements that leave in the same write become one frame with
+    /// `multiple`, which costs the broker less. No acknowledgement is delayed for that.
+    bool merge_acks = true;
 };
 
 } // namespace taskwire

@@ -71,6 +71,7 @@ class broker {
     ~broker();
 
     /// Options for any client: they lead to this broker, and reconnect within milliseconds.
+    /// `merge_acks` is off, so that the frames do not depend on timing.
     [[nodiscard]] client_options options() const;
     /// Throws, once, if a client has used a feature that is not implemented. All calls that fill,
     /// inspect, wait for or disturb the broker check this first.

@@ -71,6 +71,7 @@ client_options broker::options() const {
     client_options result;
     result.connect.endpoints = {endpoint{.host = "test-broker.invalid"}};
     result.connect.dial = model::dial_in_memory(server_);
+    result.connect.merge_acks = false;
     result.recovery.pause_first = std::chrono::milliseconds{1};
     result.recovery.pause_max = std::chrono::milliseconds{10};
     result.recovery.retry_refused_for = std::chrono::seconds{1};

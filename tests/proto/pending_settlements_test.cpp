@@ -103,6 +103,10 @@ TEST_CASE("without a consumer to cancel, a close awaits proof of the commit") {
         talk.pass(250ms).server(queue_counts(0, 0)).pass(2ms).expect(queue_check);
         talk.pass(250ms).server(queue_counts(5, 0));
     }
+    SUBCASE("or the owner's deadline") {
+        talk.client([](world& w) { w.machine.limit_commit_wait(one, w.now + 100ms); });
+        talk.pass(99ms).pass(1ms);
+    }
     SUBCASE("or the end of a second") {
         talk.pass(999ms).server(queue_counts(5, 1)).pass(1ms);
     }

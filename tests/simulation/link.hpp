@@ -60,6 +60,8 @@ class pipe {
 struct meant_ack {
     std::uint64_t deliveries = 0; ///< sum of their numbers, which the broker put into them
     std::uint64_t count = 0;
+    /// Consecutive acknowledgements may share a frame if they have the same group, other than 0.
+    std::uint64_t merge_group = 0;
 
     bool is_cancel() const { return count == 0; }
 };

@@ -155,6 +155,7 @@ scenario::scenario(dice& roll) {
     draw_window(*this, roll);
     draw_refusals(*this, dice{dice{roll}.next()});
     draw_rare_faults(*this, dice{~dice{roll}.next()});
+    merges_acks = dice{dice{roll}.next() + 2}.chance(50);
 }
 
 } // namespace taskwire::simulation

@@ -77,6 +77,7 @@ struct scenario {
     std::uint16_t prefetch = 1;
     duration work_max{};
     unsigned ack_multiple = 0;
+    bool merges_acks = false;
     unsigned hand_back = 0;
     unsigned stale_ack = 0;
     unsigned wrong_ack = 0;

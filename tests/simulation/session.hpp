@@ -115,7 +115,8 @@ class session {
     void on_consume(std::uint16_t number, std::string_view arguments);
     void on_cancel(std::uint16_t number, std::string_view arguments);
     void take_meant(std::deque<meant_ack>& under_way, bool cancels);
-    void on_settle(channel& where, std::uint64_t tag, bool multiple, bool requeue);
+    void take_merged(std::deque<meant_ack>& under_way, std::uint64_t count);
+    void on_settle(std::uint16_t number, std::uint64_t tag, bool multiple, bool requeue);
     void on_content_frame(const frame& each);
     void on_published(std::uint16_t number);
     void confirm_some();

@@ -169,14 +169,14 @@ void session::on_basic_method(std::uint16_t number, method_id id, std::string_vi
         return;
     case b::ack::id.packed(): {
         const auto method = decoded<b::ack>(arguments);
-        return on_settle(where, method.delivery_tag, method.multiple, false);
+        return on_settle(number, method.delivery_tag, method.multiple, false);
     }
     case b::nack::id.packed(): {
         const auto method = decoded<b::nack>(arguments);
-        return on_settle(where, method.delivery_tag, method.multiple, true);
+        return on_settle(number, method.delivery_tag, method.multiple, true);
     }
     case b::reject::id.packed():
-        return on_settle(where, decoded<b::reject>(arguments).delivery_tag, false, true);
+        return on_settle(number, decoded<b::reject>(arguments).delivery_tag, false, true);
     case b::publish::id.packed(): {
         const auto method = decoded<b::publish>(arguments);
         if (method.immediate)
@@ -236,8 +236,18 @@ void session::take_meant(std::deque<meant_ack>& under_way, bool cancels) {
     under_way.erase(cancels ? found : under_way.begin(), found + 1);
 }
 
-void session::on_settle(channel& where, std::uint64_t tag, bool multiple, bool requeue) {
-    auto& known = where.deliveries;
+/// Adds the acknowledgements that may share the present one's frame, up to `count` in all.
+void session::take_merged(std::deque<meant_ack>& under_way, std::uint64_t count) {
+    while (meant_.merge_group != 0 && meant_.count < count && !under_way.empty() &&
+           under_way.front().merge_group == meant_.merge_group) {
+        meant_.deliveries += under_way.front().deliveries;
+        ++meant_.count;
+        under_way.pop_front();
+    }
+}
+
+void session::on_settle(std::uint16_t number, std::uint64_t tag, bool multiple, bool requeue) {
+    auto& known = channels_[number].deliveries;
     const auto covered = [&](const unacked& each) {
         return each.tag == tag || (multiple && (tag == 0 || each.tag < tag));
     };
@@ -257,6 +267,7 @@ void session::on_settle(channel& where, std::uint64_t tag, bool multiple, bool r
             settled.gone = true;
     }
     check(done.count != 0, "an acknowledgement names an outstanding delivery (406)");
+    take_merged(link_.acks_under_way[number], done.count);
     check(done.count == meant_.count && done.deliveries == meant_.deliveries,
           "an acknowledgement settles the deliveries that it is meant for");
     std::erase_if(known, covered);

@@ -104,6 +104,7 @@ void worker::on_delivery(const proto::event::delivery& delivery, time_point now)
     jobs_.push_back({.channel = delivery.channel,
                      .tag = delivery.method.delivery_tag,
                      .number = message.properties.timestamp.value_or(0),
+                     .consumer = first_tag_,
                      .task = task,
                      .ready_at = now + roll_->between(duration{0}, options_->work_max)});
 }
@@ -187,7 +188,10 @@ void worker::settle_worked(time_point now) {
 void worker::settle_one(job& each) {
     each.settled = true;
     const bool requeue = roll_->chance(options_->hand_back);
-    if (!requeue)
+    if (!requeue && options_->merges_acks)
+        note_settlement(owner_->machine().ack_merged(channel_, each.tag),
+                        {each.number, 1, each.consumer});
+    else if (!requeue)
         send(b::ack{.delivery_tag = each.tag}, each.number, 1);
     else if (roll_->chance(50))
         send(b::nack{.delivery_tag = each.tag}, each.number, 1);
@@ -224,11 +228,13 @@ void worker::settle_front() {
 
 template <class Method>
 void worker::send(const Method& method, std::uint64_t deliveries, std::uint64_t count) {
-    auto& machine = owner_->machine();
-    const auto fault = machine.send(channel_, method);
-    if (machine.is_open(channel_)) {
+    note_settlement(owner_->machine().send(channel_, method), {deliveries, count});
+}
+
+void worker::note_settlement(std::error_code fault, const meant_ack& meant) {
+    if (owner_->machine().is_open(channel_)) {
         check(!fault, "an outstanding delivery can be settled");
-        owner_->wire().acks_under_way[channel_.number].push_back({deliveries, count});
+        owner_->wire().acks_under_way[channel_.number].push_back(meant);
     } else {
         check(fault == errc::stale_delivery, "a channel on its way out settles nothing");
     }

@@ -9,6 +9,7 @@
 namespace taskwire::simulation {
 
 class client;
+struct meant_ack;
 struct scenario;
 
 /// Consumes tasks, works on each for a while and settles it late: one by one or together, sometimes
@@ -39,7 +40,8 @@ class worker {
     struct job {
         proto::channel_id channel;
         std::uint64_t tag = 0;
-        std::uint64_t number = 0; ///< of the delivery, the broker's
+        std::uint64_t number = 0;   ///< of the delivery, the broker's
+        std::uint64_t consumer = 0; ///< its first delivery tag
         std::uint32_t task = 0;
         time_point ready_at;
         bool worked = false;
@@ -58,6 +60,7 @@ class worker {
     void provoke(std::uint64_t tag);
     template <class Method>
     void send(const Method& method, std::uint64_t deliveries, std::uint64_t count);
+    void note_settlement(std::error_code fault, const meant_ack& meant);
 
     client* owner_;
     const scenario* options_;

@@ -150,6 +150,7 @@ std::span<const std::string_view> output_queue::front() {
             return {};
         assert(writing_.size() == 0 && writing_.has_no_bodies());
         writing_.swap(collecting_);
+        marked_size_ = 0;
         lay_out();
     }
     return std::span{pieces_}.subspan(first_piece_);
@@ -179,6 +180,7 @@ void output_queue::sent(std::size_t size) {
 void output_queue::abandon() {
     abandoned_ = true;
     lent_ = {};
+    marked_size_ = 0;
     clear(collecting_);
 }
 

@@ -115,6 +115,16 @@ class output_queue {
         unsent_ += size;
     }
 
+    /// Marks the end of the queued bytes, for `marked_end`.
+    void mark() { marked_size_ = collecting_.bytes.size(); }
+    /// The marked end, whose preceding bytes may still be changed. Null if more was queued since,
+    /// or if `front` has handed them out.
+    char* marked_end() {
+        auto& bytes = collecting_.bytes;
+        return marked_size_ != 0 && marked_size_ == bytes.size() ? bytes.data() + marked_size_
+                                                                 : nullptr;
+    }
+
     /// Is a body so large that it is not copied into the run?
     static bool is_large(std::size_t size) { return size >= gather_size_min; }
     /// Keeps a body alive until the bytes queued since have been written.
@@ -175,7 +185,8 @@ class output_queue {
     std::size_t spare_size_ = 0;           ///< bytes of them
     std::vector<std::string_view> pieces_; ///< of writing_, without what was sent
     std::size_t first_piece_ = 0;
-    std::size_t unsent_ = 0; ///< bytes of both halves
+    std::size_t unsent_ = 0;      ///< bytes of both halves
+    std::size_t marked_size_ = 0; ///< of collecting_.bytes; 0: no mark
     bool abandoned_ = false;
 };
 

@@ -32,6 +32,7 @@ class commit_wait {
 
     /// The next answer is to a declaration of the program's, perhaps of another queue.
     void skip_answer() { check_at_ = never; }
+    void limit(time_point deadline) { end_at_ = std::min(end_at_, deadline); }
     /// Returns the method to send when a check is due.
     spec::queue::declare begin_check(time_point now) {
         check_at_ = never;

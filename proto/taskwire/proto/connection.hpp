@@ -101,6 +101,9 @@ class connection {
     request_id request(channel_id where, encoded_method method, time_point now);
     template <sendable Method>
     [[nodiscard]] std::error_code send(channel_id where, const Method& method);
+    /// Like `send` of a basic.ack, but consecutive calls for a consumer's oldest deliveries share
+    /// one frame with `multiple`, until `output` hands it out or any other frame is queued.
+    [[nodiscard]] std::error_code ack_merged(channel_id where, std::uint64_t delivery_tag);
     /// The body is copied.
     [[nodiscard]] publish_result publish(channel_id where, const message_head& head,
                                          std::string_view body);
@@ -130,6 +133,8 @@ class connection {
     /// Like `close`, it first lets a quorum queue commit the settlements: see `commit_wait`.
     void close_channel(channel_id where, time_point now);
     void close(time_point now);
+    /// Shortens the wait of a close that has begun; with the channel `{}`, all such waits.
+    void limit_commit_wait(channel_id where, time_point deadline);
 
     // out
     const any_event* poll();
@@ -202,6 +207,11 @@ class connection {
         std::uint64_t up_to = 0;
         bool nacked = false;
         bool active = false;
+    };
+    struct ack_source {
+        std::uint16_t channel = 0;
+        std::uint32_t consumer = 0;
+        friend bool operator==(const ack_source&, const ack_source&) = default;
     };
 
     /// Body bytes in a frame when the peer sets no limit.
@@ -346,6 +356,7 @@ class connection {
     std::map<std::uint16_t, commit_wait> commit_waits_; ///< by channel number
     std::vector<channel_id> active_channels_; ///< their `active_at` is set when all is written
     settlement settling_;
+    ack_source marked_ack_; ///< of the basic.ack that ends at the output's mark
 };
 
 inline lent_body::~lent_body() {

@@ -90,6 +90,12 @@ bool connection::begin_commit_wait(channel& where) {
     return true;
 }
 
+void connection::limit_commit_wait(channel_id where, time_point deadline) {
+    for (auto& [number, wait] : commit_waits_)
+        if (where == root_.id || (where.number == number && channels_.find(where) != nullptr))
+            wait.limit(deadline);
+}
+
 void connection::advance_commit_waits() {
     const auto now = deadlines_.now();
     for (auto& [number, wait] : commit_waits_)

@@ -128,6 +128,33 @@ void connection::write_method(std::uint16_t where, method_id id, std::string_vie
     output_.commit(size + frame_overhead);
 }
 
+/// `multiple` covers every lower tag that the broker still has. The ledger has the same tags,
+/// unless settlements are held back or may be rolled back. The broker splits a frame by consumer
+/// and by get, so only those of one consumer are merged, and count as one pending settlement.
+/// *Source*: RabbitMQ, rabbit_channel.erl, collect_acks and settle_acks.
+std::error_code connection::ack_merged(channel_id where, std::uint64_t delivery_tag) {
+    channel* const target = find_usable(where);
+    if (target == nullptr)
+        return errc::stale_delivery;
+    const ack_source source{where.number, target->unacknowledged.consumer_if_oldest(delivery_tag)};
+    const bool is_mergeable = source.consumer != 0 && !target->must_hold_settlements() &&
+                              target->mode != channel_mode::transaction;
+    char* const ack_end = output_.marked_end();
+    if (is_mergeable && ack_end != nullptr && source == marked_ack_) {
+        const spec::basic::ack merged{.delivery_tag = delivery_tag, .multiple = true};
+        const auto size = wire::measure(merged).size;
+        put_method(ack_end - size - method_frame_overhead, where.number, merged, size);
+        target->unacknowledged.settle(delivery_tag);
+        return {};
+    }
+    const auto fault = settle(*target, spec::basic::ack{delivery_tag}, false);
+    if (is_mergeable && !fault) {
+        output_.mark();
+        marked_ack_ = source;
+    }
+    return fault;
+}
+
 void connection::hand_back(channel_id where, std::uint64_t delivery_tag) {
     channel* const target = find_usable(where);
     if (target != nullptr && !target->settle_delivery(delivery_tag, false) && answer_peer())

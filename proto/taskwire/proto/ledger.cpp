@@ -3,8 +3,11 @@
 namespace taskwire::proto {
 
 bool ledger::open(std::uint64_t tag, std::uint32_t consumer) {
-    if (tag <= last_opened_)
-        return false;
+    if (tag != last_opened_ + 1) [[unlikely]] {
+        if (tag <= last_opened_)
+            return false;
+        has_skipped_tag_ = true;
+    }
     tags_.open(tag, consumer);
     last_opened_ = tag;
     return true;

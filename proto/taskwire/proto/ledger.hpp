@@ -44,6 +44,12 @@ class ledger {
     }
 
     bool is_outstanding(std::uint64_t tag) const { return tags_.find(tag) != nullptr; }
+    /// The consumer of `tag`, if no lower tag can be outstanding; otherwise 0. Once the peer has
+    /// skipped a tag, that cannot be known.
+    std::uint32_t consumer_if_oldest(std::uint64_t tag) const {
+        const auto* oldest = tags_.front();
+        return oldest != nullptr && oldest->tag == tag && !has_skipped_tag_ ? oldest->value : 0;
+    }
     std::size_t outstanding() const { return tags_.size(); }
     /// The outstanding tags of one consumer. Costs O(outstanding).
     std::size_t count_of(std::uint32_t consumer) const;
@@ -57,6 +63,7 @@ class ledger {
   private:
     tag_ring<std::uint32_t> tags_; ///< each with its consumer
     std::uint64_t last_opened_ = 0;
+    bool has_skipped_tag_ = false;
 };
 
 } // namespace taskwire::proto

@@ -71,8 +71,11 @@ TEST_CASE("a consumer writes the acknowledgements of half of its window early") 
     const auto publisher = with.open_publisher(); // its answers come behind all deliveries
     for (int i = 0; i < 4; ++i)
         CHECK(consumer.ack(consumer.next().value()) == settle_result::sent);
-    for (std::uint64_t tag = 1; tag <= 4; ++tag)
-        CHECK(with.far.expect<basic::ack>()->delivery_tag == tag);
+    for (std::uint64_t last_tag = 0; last_tag != 4;) {
+        const basic::ack written = *with.far.expect<basic::ack>().method;
+        CHECK(written.multiple == (written.delivery_tag != last_tag + 1));
+        last_tag = written.delivery_tag;
+    }
 }
 
 TEST_SUITE_END();

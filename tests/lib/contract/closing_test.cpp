@@ -42,7 +42,7 @@ TEST_SUITE("contract") {
         with_every_ending<Api>([](const setting& chosen, const ending<Api>& end) {
             message_ledger ledger{chosen, chosen.options.prefetch_count};
             {
-                Api program{ledger.broker.options()};
+                Api program{ledger.program_options()};
                 ledger.declare_and_consume(program);
                 std::vector<delivery> taken(chosen.options.prefetch_count);
                 for (auto& message : taken)
@@ -61,7 +61,7 @@ TEST_SUITE("contract") {
         in_every_setting([](const setting& chosen) {
             message_ledger ledger{chosen, chosen.options.prefetch_count};
             const auto other_queue = ledger.new_queue();
-            Api program{ledger.broker.options()};
+            Api program{ledger.program_options()};
             program.declare(ledger.declaration());
             std::vector<delivery> taken(chosen.options.prefetch_count);
             for (auto& message : taken)
@@ -74,6 +74,23 @@ TEST_SUITE("contract") {
         });
     }
 
+    TEST_CASE("a blocking close with a short timeout shortens the wait for a commit") {
+        for (const bool closes_client : {false, true}) {
+            message_ledger ledger{
+                {.queue_type = "classic", .has_second_consumer = true, .merges_acks = false}, 50};
+            const blocking::client program{ledger.program_options()};
+            const auto consumer = program.open_consumer(ledger.queue(), {.prefetch_count = 50});
+            std::vector<delivery> taken(50);
+            for (auto& message : taken)
+                message = take(consumer);
+            consumer.cancel();
+            for (const auto& message : taken)
+                handle(consumer, ledger, message);
+            CHECK_NOTHROW(closes_client ? program.close(950ms) : consumer.close(950ms));
+            ledger.judge();
+        }
+    }
+
     TEST_CASE_TEMPLATE("a close costs an attempt only of what the program took", Api, asio_api,
                        blocking_api, loop_api) {
         const bool is_free = has_free_requeue(either_broker{}.options());
@@ -81,7 +98,7 @@ TEST_SUITE("contract") {
             message_ledger ledger{chosen, 50};
             std::map<std::string, std::uint64_t> unsettled;
             {
-                Api program{ledger.broker.options()};
+                Api program{ledger.program_options()};
                 ledger.declare_and_consume(program);
                 if (chosen.options.prefetch_count > 1)
                     unsettled.emplace(next_of(program).body(), 1);
@@ -104,7 +121,7 @@ TEST_SUITE("contract") {
             message_ledger ledger{
                 {}, 30, {{"x-delivery-limit", choice == on_close::automatic ? 5 : 0}}};
             for (int run = 0; run < 8; ++run) {
-                Api program{ledger.broker.options()};
+                Api program{ledger.program_options()};
                 program.consume(ledger.queue(), {.prefetch_count = 30, .on_close = choice});
                 handle(program, ledger, next_of(program));
                 program.close();
@@ -121,7 +138,7 @@ TEST_SUITE("contract") {
             // Unless it knows the queue, a loop_client cancels a consumer with a small prefetch.
             const std::uint16_t prefetch = std::is_same_v<Api, loop_api> && !declares ? 33 : 5;
             const message_ledger ledger{{}, 50, {{"x-single-active-consumer", true}}};
-            Api program{ledger.broker.options()};
+            Api program{ledger.program_options()};
             if (declares)
                 program.declare(ledger.declaration());
             program.consume(ledger.queue(), {.prefetch_count = prefetch});

@@ -17,17 +17,22 @@ struct setting {
     std::string queue_type = "quorum";
     consumer_options options{};
     bool has_second_consumer = false;
+    bool merges_acks = true;
 };
 
 template <class Scenario>
 void in_every_setting(const Scenario& scenario) {
     for (const std::string queue_type : {"classic", "quorum"})
-        for (const auto& options : {consumer_options{}, consumer_options{.prefetch_count = 200}})
+        for (auto chosen : {setting{}, setting{.options = {.prefetch_count = 200}},
+                            setting{.options = {.prefetch_count = 200}, .merges_acks = false}})
             for (const bool has_second_consumer : {false, true}) {
                 CAPTURE(queue_type);
-                CAPTURE(options.prefetch_count);
+                CAPTURE(chosen.options.prefetch_count);
+                CAPTURE(chosen.merges_acks);
                 CAPTURE(has_second_consumer);
-                scenario(setting{queue_type, options, has_second_consumer});
+                chosen.queue_type = queue_type;
+                chosen.has_second_consumer = has_second_consumer;
+                scenario(chosen);
             }
 }
 
@@ -44,7 +49,8 @@ class message_ledger : public site {
     message_ledger(const setting& chosen, int message_count, table arguments = {})
         : arguments_(arguments.append("x-queue-type", chosen.queue_type)),
           queue_(new_queue(arguments_)),
-          options_(chosen.options) {
+          options_(chosen.options),
+          merges_acks_(chosen.merges_acks) {
         if (chosen.has_second_consumer) { // it holds one message, and so takes no other
             fill(queue_, {"held"});
             second_consumer_ = client.open_consumer(queue_);
@@ -57,6 +63,11 @@ class message_ledger : public site {
         REQUIRE(messages.wait().empty());
     }
 
+    client_options program_options() const {
+        auto options = broker.options();
+        options.connect.merge_acks = merges_acks_;
+        return options;
+    }
     const std::string& queue() const { return queue_; }
     spec::queue::declare declaration() const {
         return {.queue = queue_, .durable = true, .arguments = arguments_};
@@ -102,6 +113,7 @@ class message_ledger : public site {
     table arguments_;
     std::string queue_;
     consumer_options options_;
+    bool merges_acks_;
     blocking::consumer second_consumer_;
     std::set<std::string> unhandled_;
 };

@@ -22,7 +22,7 @@ template <class Api>
 int count_stall_warnings(std::uint16_t prefetch, std::chrono::seconds step) {
     std::atomic<int> count = 0;
     message_ledger ledger{{.options = {.prefetch_count = prefetch}}, 1};
-    Api program{counting(ledger.broker.options(), "use up the prefetch", count)};
+    Api program{counting(ledger.program_options(), "use up the prefetch", count)};
     ledger.declare_and_consume(program);
     const delivery_id forgotten = next_of(program);
     for (auto waited = 0s; waited < 64s; waited += step)
@@ -39,7 +39,7 @@ TEST_SUITE("contract") {
         in_every_setting([](const setting& chosen) {
             for (const auto settle : {&Api::nack, &Api::reject}) {
                 message_ledger ledger{chosen, 1};
-                Api program{ledger.broker.options()};
+                Api program{ledger.program_options()};
                 ledger.declare_and_consume(program);
                 (program.*settle)(next_of(program), true);
                 const auto repeated = next_of(program);
@@ -52,11 +52,42 @@ TEST_SUITE("contract") {
         });
     }
 
+    TEST_CASE_TEMPLATE("acknowledgements leave the deliveries between them unsettled", Api,
+                       asio_api, blocking_api, loop_api) {
+        in_every_setting([](const setting& chosen) {
+            message_ledger ledger{chosen, chosen.options.prefetch_count};
+            Api program{ledger.program_options()};
+            ledger.declare_and_consume(program);
+            for (int number = 0; number < chosen.options.prefetch_count; ++number)
+                if (const auto message = next_of(program); number != 100 && number != 150)
+                    handle(program, ledger, message);
+            program.close();
+            ledger.judge();
+        });
+    }
+
+    TEST_CASE("a consumer merges acknowledgements by default, but not with the double's options") {
+        CHECK(connect_options{}.merge_acks);
+        CHECK_FALSE(testing::broker{}.options().connect.merge_acks);
+        constexpr std::uint16_t count = 1000;
+        constexpr std::uint64_t ack_size = 21;
+        for (const bool merges_acks : {false, true}) {
+            message_ledger ledger{{.merges_acks = merges_acks}, count};
+            const blocking::client program{ledger.program_options()};
+            const auto consumer = program.open_consumer(ledger.queue(), {.prefetch_count = count});
+            for (int number = 0; number < count; ++number)
+                handle(consumer, ledger, take(consumer));
+            consumer.close();
+            CHECK((program.read_counters().bytes_sent < count * ack_size) == merges_acks);
+            ledger.judge();
+        }
+    }
+
     TEST_CASE_TEMPLATE("a consumer with the longest tag resumes and changes its prefetch", Api,
                        asio_api, blocking_api, loop_api) {
         const std::string tag = std::string(252, 'x') + "\xe2\x82\xac";
         message_ledger ledger{{.options = {.consumer_tag = tag}}, 6};
-        Api program{ledger.broker.options()};
+        Api program{ledger.program_options()};
         ledger.declare_and_consume(program);
         CHECK(next_of(program).consumer_tag() == tag);
         program.pause();
@@ -75,7 +106,7 @@ TEST_SUITE("contract") {
             std::atomic<int> logged_count = 0;
             message_ledger ledger{{}, 1, arguments};
             const captured_stderr output;
-            const auto options = ledger.broker.options();
+            const auto options = ledger.program_options();
             {
                 Api program{has_log ? counting(options, "delivery limit", logged_count) : options};
                 ledger.declare_and_consume(program);

@@ -80,6 +80,7 @@ class blocking_call {
         demand(awaited, core, start, [] {});
     }
 
+    std::chrono::milliseconds timeout() const { return longest_; }
     std::string waited_for(std::string_view awaited) const {
         return "waited " + std::to_string(longest_.count()) + " ms for " + std::string{awaited};
     }

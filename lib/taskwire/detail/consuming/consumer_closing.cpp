@@ -25,6 +25,11 @@ void consumer_core::close(operation_id operation, close_callback done) {
     drop_stale_deliveries();
 }
 
+void consumer_core::limit_commit_wait(time_point deadline) const {
+    if (channel_)
+        channel_->owner().limit_commit_wait(channel_->id(), deadline);
+}
+
 void consumer_core::drain(const drain_request& request, operation_id operation,
                           close_callback done) {
     if (const auto pool = pool_.lock())

@@ -80,7 +80,7 @@ template <class Method>
 settle_result consumer_core::settle(proto::channel_id where, const Method& method) {
     if (!channel_)
         return settle_result::stale;
-    const auto result = to_settle_result(channel_->owner().send(where, method));
+    const auto result = to_settle_result(channel_->owner().settle(where, method));
     if (position_.is_possible() && result == settle_result::sent && where == channel_->id())
         position_.settled(method.delivery_tag, is_multiple(method));
     return result;

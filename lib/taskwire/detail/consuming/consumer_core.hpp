@@ -142,6 +142,7 @@ class consumer_core : public std::enable_shared_from_this<consumer_core> {
     void drain(const drain_request& request, operation_id operation, close_callback done);
     /// Closes the channel.
     void close(operation_id operation, close_callback done);
+    void limit_commit_wait(time_point deadline) const;
     /// The last handle is gone.
     void release(std::shared_ptr<void> held);
     void cancel(operation_id operation);

@@ -289,6 +289,11 @@ void client_core::close(operation_id operation, close_callback done) {
         drive(recovery_event::stop{});
 }
 
+void client_core::limit_commit_wait(time_point deadline) const {
+    if (session_)
+        session_->limit_commit_wait({}, deadline);
+}
+
 void client_core::delay_close(operation_id operation, close_callback on_closing) {
     close_delays_.insert(operation);
     if (closing_)

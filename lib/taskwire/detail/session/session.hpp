@@ -48,6 +48,18 @@ class session final : public connection_core, public std::enable_shared_from_thi
         after_command();
         return fault;
     }
+    /// Like `send`, for a consumer: see `connect_options::merge_acks`.
+    template <proto::sendable Method>
+    [[nodiscard]] std::error_code settle(proto::channel_id where, const Method& method) {
+        if constexpr (std::same_as<Method, spec::basic::ack>) {
+            if (options_.merge_acks && !method.multiple) {
+                const auto fault = machine_.ack_merged(where, method.delivery_tag);
+                after_command();
+                return fault;
+            }
+        }
+        return send(where, method);
+    }
     void hand_back(proto::channel_id where, std::uint64_t delivery_tag) {
         machine_.hand_back(where, delivery_tag);
         after_command();
@@ -68,6 +80,11 @@ class session final : public connection_core, public std::enable_shared_from_thi
                                   const offered_body& body);
     void close_channel(proto::channel_id where);
     void close(operation_id operation, close_callback done);
+    void limit_commit_wait(proto::channel_id where, time_point deadline) {
+        machine_.limit_commit_wait(where, deadline);
+        if (state_ == state::running)
+            arm_timer();
+    }
     void wait_closed(operation_id operation, close_callback done);
     /// Calls back when the socket has taken all queued output, or is closed.
     void wait_written(close_callback done);
