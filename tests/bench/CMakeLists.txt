@@ -60,11 +60,11 @@ if(NOT TASKWIRE_SANITIZE AND CMAKE_BUILD_TYPE MATCHES "^Rel")
         COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/blocking.py ${CMAKE_CURRENT_BINARY_DIR}
             --threads 1,16 --in-flight 1,16 --rounds 1 --count 800
         PROGRAMS taskwire_bench_blocking taskwire_bench_rabbitmqc taskwire_bench_sink)
-    taskwire_add_test(bench-loop extra GROUP release
-        COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/loop.py ${CMAKE_CURRENT_BINARY_DIR}
-            --rounds 1 --count 2000
-        PROGRAMS taskwire_bench_client taskwire_bench_loop taskwire_bench_rabbitmqc
-            taskwire_bench_sink)
+    taskwire_add_test(bench-figures extra GROUP release
+        COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/figures.py ${PROJECT_BINARY_DIR}
+            --targets sink --rounds 2 --scale 0.05
+        PROGRAMS taskwire_bench_blocking taskwire_bench_client taskwire_bench_loop
+            taskwire_bench_rabbitmqc taskwire_bench_sink)
     # A few hundred messages show that it works, with the installed peers.
     taskwire_add_test(bench-peers extra GROUP release
         COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/peers_test.py

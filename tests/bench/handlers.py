@@ -45,7 +45,7 @@ class Contest:
         if for_celery:
             subprocess.run([sys.executable, PEERS / "handler_celery.py", str(count), BODY], env=self.env, check=True)
 
-    def race(self, count, commands, variables=None):
+    def race(self, count, commands, variables=None, handler_count=2):
         """Returns the tasks per second from the first task on, and the first command's CPU time per task."""
         self.marks.write_text("")
         processes = [subprocess.Popen(each, env={**self.env, **(variables or {})}, stdout=subprocess.DEVNULL,
@@ -62,7 +62,7 @@ class Contest:
                 os.killpg(each.pid, signal.SIGKILL)
                 each.wait()
         times = sorted(map(float, times))
-        return (len(times) - 2) * STEP / (times[-1] - times[0]), cpu_s / count
+        return (len(times) - handler_count) * STEP / (times[-1] - times[0]), cpu_s / count
 
     def worker(self, *options):
         return [self.taskwire, "worker", "-q", "-j", "2", *options, measuring.QUEUE, sys.executable,

@@ -7,7 +7,7 @@
 
 #include "measure.h"
 
-/* The workloads of client.cpp through librabbitmq; they are described in README.md. */
+/* The workloads of client.cpp through librabbitmq; they are described there. */
 
 struct workload {
     const char* mode;
@@ -125,6 +125,22 @@ static void take_one(amqp_connection_state_t on, int no_ack, int busy) {
     amqp_maybe_release_buffers_on_channel(on, envelope.channel);
 }
 
+/* Acknowledges half of the prefetch at a time, so that the broker can refill it meanwhile. It is
+ * for one channel, whose tags count the deliveries. */
+static void consume_batched(amqp_connection_state_t on, const struct workload* what) {
+    const uint64_t batch_size = (what->window + 1) / 2;
+    amqp_basic_qos(on, 1, 0, (uint16_t)what->window, 0);
+    require_reply(amqp_get_rpc_reply(on), "basic.qos");
+    start_consumer(on, 1, 0);
+    start_clock();
+    for (uint64_t tag = 1; tag <= what->count; ++tag) {
+        take_one(on, 1, 0);
+        if (tag % batch_size == 0 || tag == what->count)
+            require(amqp_basic_ack(on, 1, tag, 1) == 0, "basic.ack");
+    }
+    stop_clock("rabbitmq-c consume-batched", what);
+}
+
 static void consume(amqp_connection_state_t on, const struct workload* what, int busy) {
     const uint64_t share = what->window / what->channels;
     for (amqp_channel_t i = 1; i <= what->channels; ++i) {
@@ -191,6 +207,8 @@ static void* run(void* given) {
         consume(on, &what, 0);
     else if (strcmp(what.mode, "consume-busy") == 0)
         consume(on, &what, 1);
+    else if (strcmp(what.mode, "consume-batched") == 0)
+        consume_batched(on, &what);
     else if (strcmp(what.mode, "roundtrip") == 0)
         roundtrip(on, &what);
     else

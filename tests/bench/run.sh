@@ -1,18 +1,22 @@
 #!/usr/bin/env bash
-# Builds the benchmarks with optimisation in build/bench and prints their tables.
+# Builds the benchmarks with optimisation, and prints the tables of README.md.
 set -euo pipefail
 
 root=$(cd "$(dirname "$0")/../.." && pwd)
 . "$root/tests/support/steps.sh"
-build=$root/build/bench
+. "$root/tests/support/builds.sh"
+bench=$root/tests/bench
+build=$root/$(folder_of optimised)
 
 step packages
-"$root/tests/support/packages.sh" build extra-tests
+"$root/tests/support/packages.sh" build extra-tests peers
 step_done "everything is installed"
 step build
-mkdir -p "$build"
-quietly "$build/build.log" cmake -S "$root" -B "$build" -G Ninja -DCMAKE_BUILD_TYPE=Release \
-    -DTASKWIRE_BUILD_TESTS=ON
-quietly "$build/build.log" cmake --build "$build" --target bench_codec
+configure optimised -DTASKWIRE_EXTRA_TESTS=ON
+compile optimised taskwire-cli taskwire_bench_{blocking,client,loop,rabbitmqc,sink}
+quietly "$build/build.log" ctest --test-dir "$build" -R '^broker-install@4.3$'
 step_done "${build#"$root"/}"
-"$root/tests/bench/codec.py" "$build/tests/bench/bench_codec" "$@"
+
+TASKWIRE_BROKER_ROOT=$root/build/rabbitmq/4.3 "$bench/figures.py" "$build" "$@"
+"$bench/handlers.py" "$build/tools/taskwire" classic --rounds 3 --count 12000
+"$bench/results.py" "$build/tools/taskwire" parallel --rounds 3

@@ -1,0 +1,163 @@
+#!/usr/bin/python3
+"""The three APIs and the worker beside rabbitmq-c, on a private RabbitMQ and on the sink.
+
+Every round runs each client once, in a shuffled order. A cell has the median of the rounds' ratios, and
+their quartiles. TASKWIRE_BROKER_ROOT selects the RabbitMQ, as for tests/support/broker.sh.
+"""
+
+import argparse
+import contextlib
+import dataclasses
+import os
+import pathlib
+import random
+import statistics
+import sys
+import tempfile
+from collections.abc import Iterator
+
+import pika
+
+import handlers
+import measuring
+import rabbitmq
+
+Result = dict[str, float]
+Rounds = list[dict[str, Result]]  # the results of each round, by client
+
+PEER, BATCHED_PEER, WORKER = "rabbitmq-c", "batched rabbitmq-c", "worker"
+APIS = {"Asio": "client", "blocking": "blocking", "loop_client": "loop"}
+PROGRAMS = {PEER: "rabbitmqc", BATCHED_PEER: "rabbitmqc", **APIS}
+METRICS = {"messages_per_s": "Messages per second",
+           "broker_cpu_us_per_message": "The broker's CPU time per message, in µs",
+           "cpu_us_per_message": "The client's CPU time per message, in µs"}
+# The messages of a run, by target and messages in flight.
+COUNTS = {"quorum": {1: 400, 16: 4_000, 256: 15_000},
+          "classic": {1: 1_500, 16: 6_000, 256: 12_000},
+          "sink": {1: 4_000, 4: 12_000, 256: 60_000}}
+CORES = [str(core) for core in sorted(os.sched_getaffinity(0))]
+
+
+def program(build: str, name: str) -> list[str]:
+    return [f"{build}/tests/bench/taskwire-bench-{name}"]
+
+
+class SinkTarget:
+    """The sink and the client have one core each."""
+
+    def __init__(self, build: str) -> None:
+        self.bench = measuring.Bench(f"{build}/tests/bench", CORES[0], CORES[-1])
+
+    def measure(self, build: str, client: str, task: measuring.Task) -> Result:
+        sink = measuring.Sink(self.bench, task)
+        return dict(measuring.measure(self.bench, program(build, PROGRAMS[client]), task, sink))
+
+
+class QueueTarget:
+    """A new queue for each run. RabbitMQ and the client share all cores."""
+
+    def __init__(self, build: str, broker: rabbitmq.Broker, queue_type: str) -> None:
+        self.build, self.broker, self.queue_type = build, broker, queue_type
+
+    def measure(self, build: str, client: str, task: measuring.Task) -> Result:
+        self.prepare_queue(task)
+        cpu_before_us = self.broker_cpu_us()
+        if client == WORKER:
+            result = self.run_worker(build, task)
+        else:
+            result = measuring.measure(self.broker.bench, program(build, PROGRAMS[client]), task,
+                                       contextlib.nullcontext(rabbitmq.End(self.broker.port)))
+        return {**result, "broker_cpu_us_per_message": (self.broker_cpu_us() - cpu_before_us) / task.count}
+
+    def prepare_queue(self, task: measuring.Task) -> None:
+        with pika.BlockingConnection(pika.URLParameters(self.broker.url)) as connection:
+            channel = connection.channel()
+            channel.queue_delete(measuring.QUEUE)
+            channel.queue_declare(measuring.QUEUE, durable=True, arguments={"x-queue-type": self.queue_type})
+        if task.consumes:
+            backlog = measuring.Task("publish", task.count, task.body)
+            measuring.run(program(self.build, "client") + backlog.words(self.broker.port))
+
+    def run_worker(self, build: str, task: measuring.Task) -> Result:
+        taskwire = f"{build}/tools/taskwire"
+        contest = handlers.Contest(taskwire, self.broker, pathlib.Path(self.broker.bench.folder), self.queue_type)
+        command = [taskwire, "worker", "-q", "--stay-open", "--prefetch", str(task.window), measuring.QUEUE,
+                   sys.executable, handlers.PEERS / "handler.py"]
+        rate, cpu_s = contest.race(task.count, [command], handler_count=1)
+        return {"messages_per_s": rate, "cpu_us_per_message": cpu_s * 1e6}
+
+    def broker_cpu_us(self) -> float:
+        pid = pathlib.Path(self.broker.folder, "node.pid").read_text().strip()
+        return float(sum(handlers.cpu_s_of(thread) for thread in os.listdir(f"/proc/{pid}/task"))) * 1e6
+
+
+@contextlib.contextmanager
+def open_target(build: str, name: str) -> Iterator[SinkTarget | QueueTarget]:
+    if name == "sink":
+        yield SinkTarget(build)
+        return
+    cores = ",".join(CORES)
+    with tempfile.TemporaryDirectory() as scratch, rabbitmq.Broker(measuring.Bench(scratch, cores, cores)) as broker:
+        yield QueueTarget(build, broker, name)
+
+
+def baseline_of(client: str) -> str:
+    return f"{client} of the baseline"
+
+
+def run_rounds(target: SinkTarget | QueueTarget, task: measuring.Task, options: argparse.Namespace) -> Rounds:
+    own_clients = [*APIS, WORKER] if task.consumes and isinstance(target, QueueTarget) else list(APIS)
+    own_clients = [client for client in own_clients if client in options.clients]
+    runs = {client: (options.build, client, task) for client in (PEER, *own_clients)}
+    if task.consumes and task.window > 1:
+        runs[BATCHED_PEER] = (options.build, BATCHED_PEER, dataclasses.replace(task, mode="consume-batched"))
+    if options.baseline:
+        runs |= {baseline_of(client): (options.baseline, client, task) for client in own_clients}
+    target.measure(*runs[PEER])  # warms the broker up
+    order = random.Random(1)
+    return [{name: target.measure(*runs[name]) for name in order.sample(list(runs), len(runs))}
+            for _ in range(options.rounds)]
+
+
+def ratio_cell(rounds: Rounds, metric: str, client: str, reference: str) -> str:
+    if client not in rounds[0]:
+        return ""
+    low, median, high = statistics.quantiles([each[client][metric] / each[reference][metric] for each in rounds])
+    return f"{'equal' if low <= 1 <= high else f'{median:.2f}'} ({low:.2f}–{high:.2f})"
+
+
+def print_tables(results: dict[str, Rounds], options: argparse.Namespace) -> None:
+    clients = [BATCHED_PEER, *options.clients]
+    for metric, title in METRICS.items():
+        rows = [[workload, f"{statistics.median(each[PEER][metric] for each in rounds):,.0f}",
+                 *(ratio_cell(rounds, metric, client, PEER) for client in clients)]
+                for workload, rounds in results.items() if metric in rounds[0][PEER]]
+        print(f"{title}:\n\n{measuring.markdown(['workload', PEER, *clients], rows)}\n")
+    if options.baseline:
+        rows = [[workload, *(ratio_cell(rounds, "messages_per_s", client, baseline_of(client))
+                             for client in options.clients)] for workload, rounds in results.items()]
+        print(f"Rates as ratios to the baseline:\n\n{measuring.markdown(['workload', *options.clients], rows)}\n")
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("build", help="an optimised build folder, such as build/tests-optimised")
+    parser.add_argument("--baseline", metavar="BUILD", help="also compare with the programs of this build")
+    parser.add_argument("--targets", nargs="+", choices=COUNTS, default=list(COUNTS))
+    parser.add_argument("--modes", nargs="+", choices=["consume", "publish"], default=["consume", "publish"])
+    parser.add_argument("--clients", nargs="+", choices=[*APIS, WORKER], default=[*APIS, WORKER])
+    parser.add_argument("--rounds", type=int, default=7, help="at least 2")
+    parser.add_argument("--scale", type=float, default=1, help="a factor for the messages of a run")
+    options = parser.parse_args()
+    results: dict[str, Rounds] = {}
+    for name in options.targets:
+        with open_target(options.build, name) as target:
+            for mode in options.modes:
+                for in_flight, count in COUNTS[name].items():
+                    task = measuring.Task(mode, int(count * options.scale), window=in_flight)
+                    results[f"{name}, {mode} {in_flight}"] = run_rounds(target, task, options)
+    print_tables(results, options)
+
+
+if __name__ == "__main__":
+    main()
