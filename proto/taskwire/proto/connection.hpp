@@ -123,6 +123,9 @@ class connection {
     void hand_back(channel_id where, std::uint64_t delivery_tag);
     /// Sends basic.cancel with no-wait, ahead of any requests that are queued on the channel.
     void cancel_no_wait(channel_id where, std::string_view consumer_tag);
+    /// Sends queue.declare with no-wait, likewise. The reply to a later request proves its success.
+    /// False if it cannot be sent.
+    bool declare_no_wait(channel_id where, const spec::queue::declare& method);
     /// Says whether the channel's deliveries may come from a quorum queue; by default they may.
     void set_quorum_possible(channel_id where, bool is_possible);
     /// Requeues the deliveries after `last_seen_tag` so that RabbitMQ 4.3 counts no failure for

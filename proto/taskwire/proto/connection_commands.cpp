@@ -172,6 +172,17 @@ void connection::cancel_no_wait(channel_id where, std::string_view consumer_tag)
     target->forget_consumer(consumer_tag);
 }
 
+bool connection::declare_no_wait(channel_id where, const spec::queue::declare& method) {
+    encoded_method declare = encode_method(method);
+    if (find_usable(where) == nullptr || declare.fault ||
+        4 + declare.arguments.size() > terms_.payload_max())
+        return false;
+    char& flags = declare.arguments[3 + method.queue.size()]; // behind a short and the name
+    flags = static_cast<char>(static_cast<unsigned char>(flags) | 0x10U);
+    write_method(where.number, declare.id, declare.arguments);
+    return true;
+}
+
 void connection::release_settlements(channel& where) {
     const std::string& held = where.held_settlements;
     if (held.empty())

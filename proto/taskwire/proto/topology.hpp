@@ -106,6 +106,11 @@ class topology {
     bool consumer_refused(std::string_view queue, const close_reason& reason);
     /// A consumer has started again. `next_step` may then have further steps.
     void consumer_restored(std::string_view queue);
+    /// The exchange that the due step declares or binds from, if it needs a guard that the user
+    /// may not bind; otherwise empty.
+    std::string unguarded_exchange() const;
+    /// The server-named queues that the broker deletes with their connection. Costs O(n).
+    std::vector<std::string> temporary_queues() const;
     /// The result of the present or last replay.
     const report& replay() const { return report_; }
 

@@ -132,6 +132,31 @@ void topology::forbid_guard(const std::string& exchange) {
         entries_.at(found->second.declared).is_guard_forbidden = true;
 }
 
+std::string topology::unguarded_exchange() const {
+    const auto found = entries_.find(step_);
+    if (!uses_guards_ || !step_due_ || found == entries_.end() || found->second.what == role::queue)
+        return {};
+    const entry& step = found->second;
+    std::string name = step.is_binding() ? std::string{parse_binding(step).source} : step.name;
+    if (!may_vanish(kind::exchange, name) ||
+        !entries_.at(nodes_.at(key_of(kind::exchange, name)).declared).is_guard_forbidden)
+        return {};
+    return name;
+}
+
+std::vector<std::string> topology::temporary_queues() const {
+    std::vector<std::string> names;
+    for (const auto& [key, entity] : nodes_) {
+        if (!entity.server_named)
+            continue;
+        const entry& queue = entries_.at(entity.declared);
+        if (decoded<q::declare>(queue.arguments).exclusive ||
+            (entity.auto_delete && entity.consumers != 0))
+            names.push_back(queue.name);
+    }
+    return names;
+}
+
 /// If the guard was the exchange's only binding, the broker has deleted the exchange with it.
 void topology::restore_if_unbound(const std::string& exchange) {
     const auto found = nodes_.find(key_of(kind::exchange, exchange));
