@@ -25,6 +25,7 @@ set(client_sources
     taskwire/detail/consuming/consumer_closing.cpp
     taskwire/detail/consuming/consumer_core.cpp
     taskwire/detail/consuming/consumer_life.cpp
+    taskwire/detail/consuming/consumer_opening.cpp
     taskwire/detail/consuming/consumer_warnings.cpp
     taskwire/detail/consuming/declared_queue.cpp
     taskwire/detail/consuming/failed_deliveries.cpp
@@ -33,6 +34,8 @@ set(client_sources
     taskwire/detail/consuming/remote_call.cpp
     taskwire/detail/publishing/publisher_core.cpp
     taskwire/detail/recovery/client_core.cpp
+    taskwire/detail/recovery/client_declaring.cpp
+    taskwire/detail/recovery/client_overdue.cpp
     taskwire/detail/recovery/client_reporting.cpp
     taskwire/detail/recovery/client_requests.cpp
     taskwire/detail/recovery/client_restoring.cpp

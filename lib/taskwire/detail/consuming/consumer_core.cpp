@@ -1,6 +1,7 @@
 #include <taskwire/detail/consuming/consumer_core.hpp>
 
 #include <taskwire/detail/calls/rpc_core.hpp>
+#include <taskwire/detail/consuming/consumer_opening.hpp>
 #include <taskwire/detail/consuming/handler_pool.hpp>
 #include <taskwire/detail/session/channel_core.hpp>
 #include <taskwire/detail/session/session.hpp>
@@ -187,7 +188,8 @@ void consumer_core::notify_pool() const {
 }
 
 void consumer_core::end(failure why) {
-    if (!ended_ || (channel_ && channel_->reason() && !ended_.reason))
+    const bool has_close_reason = ended_.reason && ended_.code != errc::consumer_cancelled;
+    if (!ended_ || (channel_ && channel_->reason() && !has_close_reason))
         ended_ = std::move(why);
     again_.cancel();
     stall_timer_.cancel();
@@ -241,12 +243,10 @@ void open_consumer(connection_core& on, consumer_request wanted, operation_id op
                        const failure& what, const std::shared_ptr<channel_core>& channel) mutable {
             if (what)
                 return done(what, nullptr);
-            core->start(channel, operation,
-                        [core, channel, done = std::move(done)](const failure& fault) mutable {
-                            if (fault)
-                                channel->release();
-                            done(fault, fault ? nullptr : core);
-                        });
+            start_new_consumer(core, channel, operation,
+                               [core, done = std::move(done)](const failure& fault) mutable {
+                                   done(fault, fault ? nullptr : core);
+                               });
         });
 }
 

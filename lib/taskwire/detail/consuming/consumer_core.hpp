@@ -95,6 +95,8 @@ class consumer_core : public std::enable_shared_from_this<consumer_core> {
     bool outlasts(const close_reason& refusal);
     /// Was it refused only because it named an offset? It will not do so on the next channel.
     bool was_no_stream(const close_reason& refusal) { return position_.refused(refusal); }
+    /// Its first start was refused, so the next one has nothing to resume.
+    void forget_position() { position_ = {}; }
     /// The broker may have counted it among the queue's consumers.
     bool has_begun() const { return has_begun_; }
     /// A server-named queue has another name on the new connection.

@@ -22,6 +22,14 @@ timestamp present_time() {
     return {static_cast<std::uint64_t>(now.time_since_epoch().count())};
 }
 
+/// basic.cancel carries no reason.
+failure cancel_failure(const std::string& queue) {
+    return failure_with(errc::consumer_cancelled,
+                        "queue '" + queue +
+                            "' was deleted, its node has stopped, or an acknowledgement was late; "
+                            "set on_cancel::consume_again to resubscribe");
+}
+
 } // namespace
 
 proto::subscription_rules consumer_core::rules() const {
@@ -190,7 +198,7 @@ void consumer_core::end_on_open_channel(errc why) {
         channel_->detach(replaced_tag_);
         channel_->attach(std::string{}, shared_from_this());
     }
-    end({why});
+    end(why == errc::consumer_cancelled ? cancel_failure(what_.queue) : failure{why});
 }
 
 void consumer_core::aim_for(aim next, operation_id operation, close_callback done) {

@@ -58,7 +58,8 @@ client_core::client_core(std::shared_ptr<completion_queue> queue, client_options
       secret_(options_.connect.protocol.credentials.password),
       recovery_(make_recovery(options_)),
       timer_(queue_->get_strand()),
-      request_timer_(queue_->get_strand()) {
+      request_timer_(queue_->get_strand()),
+      replay_timer_(queue_->get_strand()) {
     queue_->records().configure(options_.connect);
 }
 
@@ -129,6 +130,8 @@ void client_core::on_lost(const failure& what) {
     note_fault({why.code, std::make_shared<const close_reason>(why)});
     timer_.cancel(); // there is nothing to complete any more
     const bool was_established = recovery_.is_established();
+    cancel_replay_timer();
+    silent_.reset(was_established);
     if (!was_established && !has_ended())
         note_interrupted_replay(why);
     const auto action =
@@ -153,6 +156,21 @@ void client_core::wake_at(time_point when) {
         if (!stopped)
             self->drive(recovery_event::timer{});
     });
+}
+
+/// Replaces the last action, even if its time has already come.
+void client_core::set_replay_timer(duration delay, std::function<void()> action) {
+    replay_timer_.expires_after(delay);
+    replay_timer_.async_wait([self = running(), epoch = ++replay_timer_epoch_,
+                              action = std::move(action)](std::error_code) {
+        if (epoch == self->replay_timer_epoch_ && self->is_connected())
+            action();
+    });
+}
+
+void client_core::cancel_replay_timer() {
+    ++replay_timer_epoch_;
+    replay_timer_.cancel();
 }
 
 void client_core::on_action(const recovery_action::replay& action) {
@@ -199,6 +217,7 @@ void client_core::on_action(const recovery_action::give_up& action) {
     if (reason_->code)
         log(*queue_, log_level::error, "given up: " + describe(*reason_));
     timer_.cancel();
+    cancel_replay_timer();
     const failure why{reason_->code ? reason_->code : make_error_code(errc::connection_closed),
                       reason_};
     if (closing_ && !close_delays_.empty() && reason_->code && !unfinished_)

@@ -14,7 +14,9 @@
 #include <taskwire/detail/async/loops.hpp>
 #include <taskwire/detail/consuming/consumer_core.hpp>
 #include <taskwire/detail/publishing/publisher_core.hpp>
+#include <taskwire/detail/recovery/former_queues.hpp>
 #include <taskwire/detail/recovery/login_certificate.hpp>
+#include <taskwire/detail/recovery/silent_queues.hpp>
 #include <taskwire/proto/recovery.hpp>
 #include <taskwire/proto/topology.hpp>
 
@@ -131,6 +133,8 @@ class client_core : public std::enable_shared_from_this<client_core> {
     void on_action(const proto::recovery_action::give_up& action);
     void tell_recovered(bool was_open);
     void wake_at(time_point when);
+    void set_replay_timer(duration delay, std::function<void()> action);
+    void cancel_replay_timer();
     void note_fault(failure fault);
     void on_attempted(const failure& result);
     void on_lost(const failure& what);
@@ -139,10 +143,18 @@ class client_core : public std::enable_shared_from_this<client_core> {
     template <class Members>
     void end_all(Members& members, const failure& why);
 
-    // client_restoring.cpp: restoring on a new session
+    // client_declaring.cpp: restoring the topology
     void restore_topology();
-    void send_step(std::shared_ptr<channel_core> on);
     void note_topology();
+    void send_step(const std::shared_ptr<channel_core>& channel);
+    void open_step_channel();
+    void on_step_answer(const std::shared_ptr<channel_core>& channel, const failure& fault,
+                        const proto::event::reply* reply);
+    bool watches_for_silence(const std::optional<spec::queue::declare>& queue) const;
+    void on_silent_declaration();
+    void check_former_queue(const std::shared_ptr<channel_core>& channel, const std::string& name);
+
+    // client_restoring.cpp: restoring publishers and consumers
     void restore_members();
     void restore_consumers_again();
     void bind_members(const std::vector<member_id>& publishers);
@@ -151,8 +163,12 @@ class client_core : public std::enable_shared_from_this<client_core> {
     void bind_publisher(member_id which, bool is_restored);
     void bind_consumer(member_id which, bool is_restored);
     void on_consumer_started(member_id which, const std::shared_ptr<channel_core>& on,
-                             const failure& what);
+                             const failure& what, bool is_reported);
+    void on_consumer_answer(member_id id, const std::shared_ptr<channel_core>& channel,
+                            const failure& fault, bool is_restored);
     bool put_off(member_id which, const failure& what);
+    void retry_later(member_id id, const close_reason& reason);
+    void note_refused_for_now(member_id id, const close_reason& reason);
     bool outlasts(member_id which, const failure& what);
     bool was_no_stream(member_id which, const failure& what);
     void on_fatal_consumer(member_id which, const failure& what);
@@ -164,11 +180,20 @@ class client_core : public std::enable_shared_from_this<client_core> {
     enum class asked { connection, queue };
     bool is_session_at_fault(const failure& what, asked whom);
 
+    // client_overdue.cpp
+    void watch_consumer(member_id id, channel_core& channel);
+    void on_silent_consumers();
+    void on_overdue_answer(member_id id, const std::shared_ptr<channel_core>& channel,
+                           const failure& fault);
+    bool is_channel_blocked(member_id id) const;
+    void note_overdue_consumers();
+
     // client_reporting.cpp
     void tell(any_client_event event);
     void print_if_unobserved(std::string_view line) const;
     void note_interrupted_replay(const close_reason& reason);
     void warn_if_ineffective(method_id method);
+    void warn_if_unguarded(log_level level);
 
     // client_requests.cpp
     void send_request(proto::encoded_method method, operation_id operation, reply_callback done);
@@ -191,8 +216,13 @@ class client_core : public std::enable_shared_from_this<client_core> {
     login_certificate certificate_;
     proto::recovery recovery_;
     proto::topology topology_;
+    silent_queues silent_;
+    former_queues former_;
     asio::steady_timer timer_;
     asio::steady_timer request_timer_;
+    asio::steady_timer replay_timer_;
+    std::uint64_t replay_timer_epoch_ = 0; ///< changes when the timer is set or cancelled
+    std::uint64_t step_attempt_ = 0;       ///< the request whose answer the replay awaits
     loops<client_core> loops_;
 
     std::shared_ptr<session> session_;
@@ -203,6 +233,7 @@ class client_core : public std::enable_shared_from_this<client_core> {
     member_id next_member_ = 1;
     std::deque<waiting_request> waiting_requests_;
     unsigned interrupted_replay_count_ = 0; ///< in the present outage
+    bool has_printed_unguarded_ = false;
     bool has_warned_of_qos_ = false;
     bool has_warned_of_transactions_ = false;
     std::function<void()> on_outage_;

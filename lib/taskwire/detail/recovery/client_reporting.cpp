@@ -76,6 +76,19 @@ void client_core::warn_if_ineffective(method_id method) {
                   "which have their own channels; use confirms, or channel.request");
 }
 
+/// A warning when the broker refuses the guard, and an error when it fails on that exchange.
+void client_core::warn_if_unguarded(log_level level) {
+    const auto exchange = topology_.unguarded_exchange();
+    if (exchange.empty())
+        return;
+    const auto text = "without write permission on the auto-delete exchange '" + exchange +
+                      "', RabbitMQ can corrupt it during a reconnect; grant that permission, or "
+                      "use an exchange that is not auto-delete";
+    log(*queue_, level, text);
+    if (level == log_level::error && !std::exchange(has_printed_unguarded_, true))
+        print_if_unobserved(text);
+}
+
 /// Queued with the completions: deliveries of the lost connection may still be among them.
 void client_core::tell(any_client_event event) {
     std::visit(

@@ -2,70 +2,14 @@
 
 #include <utility>
 
+#include <taskwire/detail/consuming/consumer_opening.hpp>
 #include <taskwire/detail/session/channel_core.hpp>
-#include <taskwire/detail/session/server_version.hpp>
 #include <taskwire/detail/session/session.hpp>
 
-/// Restores on a new session: the topology first, then publishers, then consumers.
+/// Restores publishers and then consumers on a new session, after its topology.
 namespace taskwire::detail {
 
 namespace recovery_event = proto::recovery_event;
-
-namespace {
-
-/// "queue.declare jobs"
-std::string describe_step(const proto::encoded_method& step) {
-    const auto line = [&](std::string_view a, std::string_view b = {}) {
-        std::string text{spec::method_name(step.id)};
-        return text.append(" ").append(a).append(b.empty() ? "" : " to ").append(b);
-    };
-    if (step.id == spec::queue::declare::id)
-        return line(proto::decoded<spec::queue::declare>(step.arguments).queue);
-    if (step.id == spec::exchange::declare::id)
-        return line(proto::decoded<spec::exchange::declare>(step.arguments).exchange);
-    if (step.id == spec::queue::bind::id) {
-        const auto bind = proto::decoded<spec::queue::bind>(step.arguments);
-        return line(bind.queue, bind.exchange);
-    }
-    const auto bind = proto::decoded<spec::exchange::bind>(step.arguments);
-    return line(bind.destination, bind.source);
-}
-
-/// Declarations come before consumers in a report, since they may be the cause.
-void prepend(std::vector<client_event::recovered::failure>& report,
-             const std::vector<proto::topology::failure>& steps) {
-    auto position = report.begin();
-    for (const auto& step : steps)
-        position = report.insert(position, {describe_step(step.method), step.why}) + 1;
-}
-
-} // namespace
-
-// --- exchanges, queues, bindings
-
-void client_core::restore_topology() {
-    consumers_without_queue_.clear();
-    const auto version = server_version(session_->server_properties());
-    // RabbitMQ 4.2 needs guards too. It accepts a bind that coincides with the deletion of its
-    // source, but never routes by that binding. A guard takes that risk for the real bindings.
-    // Source: RabbitMQ 4.2.5, rabbit_db_binding.erl, create_in_khepri/2.
-    topology_.set_exchange_guards(version >= std::array{4U, 2U, 0U});
-    if (replay_.only_refused)
-        topology_.begin_retry(replay_.is_last);
-    else
-        topology_.begin_replay(replay_.is_last);
-    send_step(nullptr);
-}
-
-void client_core::note_topology() {
-    const auto& replay = topology_.replay();
-    report_.restored += replay.restored;
-    prepend(report_.failures, replay.failures);
-    if (!replay_.only_refused)
-        prepend(report_.refused_for_now, replay.put_off);
-    for (const auto& each : replay.renamings)
-        report_.renamed.push_back({each.old_name, each.new_name});
-}
 
 /// Closes the session if it is to blame for a request that timed out. A connection that opens no
 /// channel is useless, even if its heartbeats go on: RabbitMQ's can wait for a lost node. A blocked
@@ -81,50 +25,6 @@ bool client_core::is_session_at_fault(const failure& what, asked whom) {
     session_->close(0, {});
     return true;
 }
-
-/// Sends one request at a time. A refusal closes the channel: the next step gets another.
-void client_core::send_step(std::shared_ptr<channel_core> on) {
-    auto step = topology_.next_step();
-    if (!step) {
-        if (on)
-            on->release();
-        return restoring_ == 0 ? restore_members() : restore_consumers_again();
-    }
-    if (!on)
-        return open_channel(0, [self = shared_from_this(), of = session_](
-                                   const failure& what, std::shared_ptr<channel_core> fresh) {
-            if (self->session_ != of || of->has_ended())
-                return;
-            if (what.code == errc::channels_exhausted) { // by members, which live on
-                self->topology_.step_failed(reason_of(what));
-                return self->send_step(nullptr);
-            }
-            if (what)
-                return of->close(0, {});
-            self->send_step(std::move(fresh));
-        });
-    on->request(std::move(*step), 0,
-                [self = shared_from_this(), of = session_,
-                 on](const failure& what, const proto::event::reply* reply) mutable {
-                    if (self->session_ != of)
-                        return;
-                    if (what.is_cause)
-                        self->cause_is_left_out_ = self->topology_.step_was_fatal(reason_of(what));
-                    if (of->has_ended() || self->is_session_at_fault(what, asked::queue))
-                        return;
-                    if (what) {
-                        self->topology_.step_failed(reason_of(what));
-                        return self->send_step(nullptr);
-                    }
-                    if (const auto renamed = self->topology_.step_succeeded(reply->arguments))
-                        for (auto& [id, each] : self->consumers_)
-                            if (each.core->queue_name() == renamed->old_name)
-                                each.core->rename_queue(renamed->new_name);
-                    self->send_step(std::move(on));
-                });
-}
-
-// --- publishers and consumers
 
 void client_core::restore_members() {
     const auto put_off = std::exchange(consumers_put_off_, {});
@@ -142,7 +42,8 @@ void client_core::restore_members() {
         if (is_away != away.end())
             report_.refused_for_now.push_back(
                 {"basic.consume " + each.core->queue_name(), is_away->second});
-        if (is_away != away.end() || topology_.is_put_off(each.core->queue_name()))
+        if (is_away != away.end() || topology_.is_put_off(each.core->queue_name()) ||
+            is_channel_blocked(id))
             consumers_put_off_.insert(id);
         else
             consumers_due_.push_back(id);
@@ -189,8 +90,12 @@ void client_core::restored_one() {
         return send_step(nullptr); // `restoring_` stays above 0, so new members are still bound
     if (--restoring_ != 0)
         return;
+    cancel_replay_timer();
+    former_.clear();
     note_topology();
-    drive(recovery_event::replayed{topology_.is_complete() && consumers_put_off_.empty()});
+    note_overdue_consumers();
+    drive(recovery_event::replayed{topology_.is_complete() && consumers_put_off_.empty() &&
+                                   silent_.overdue().empty()});
 }
 
 /// May a member be bound now? If not, it waits for `restore_members`.
@@ -287,30 +192,43 @@ void client_core::bind_consumer(member_id which, bool is_restored) {
                 self->is_session_at_fault(what, asked::connection))
                 return;
             const auto started = [self, of, which, is_restored, on](const failure& fault) {
-                if (self->session_ != of)
-                    return;
-                if (fault.is_cause)
-                    return self->on_fatal_consumer(which, fault);
-                if (of->has_ended() || self->is_session_at_fault(fault, asked::queue))
-                    return;
-                if (self->was_no_stream(which, fault))
-                    return self->bind_consumer(which, is_restored);
-                if (is_restored ? !self->put_off(which, fault) : !self->outlasts(which, fault))
-                    self->on_consumer_started(which, on, fault);
-                if (!is_restored)
-                    return;
-                self->restore_next_consumer();
-                self->restored_one();
+                if (self->session_ == of)
+                    self->on_consumer_answer(which, on, fault, is_restored);
             };
             const auto found = self->consumers_.find(which);
             if (what || found == self->consumers_.end())
                 return started(what);
-            found->second.core->start(on, operation, started);
+            const auto core = found->second.core;
+            if (is_restored)
+                self->watch_consumer(which, *on);
+            else if (found->second.opened)
+                return start_new_consumer(core, on, operation, started);
+            core->start(on, operation, started);
         });
 }
 
+void client_core::on_consumer_answer(member_id id, const std::shared_ptr<channel_core>& channel,
+                                     const failure& fault, bool is_restored) {
+    if (fault.is_cause)
+        return on_fatal_consumer(id, fault);
+    if (session_->has_ended())
+        return;
+    if (silent_.on_answer(id))
+        return on_overdue_answer(id, channel, fault);
+    if (is_session_at_fault(fault, asked::queue))
+        return;
+    if (was_no_stream(id, fault))
+        return bind_consumer(id, is_restored);
+    if (is_restored ? !put_off(id, fault) : !outlasts(id, fault))
+        on_consumer_started(id, channel, fault, restoring_ > 0);
+    if (!is_restored)
+        return;
+    restore_next_consumer();
+    restored_one();
+}
+
 void client_core::on_consumer_started(member_id which, const std::shared_ptr<channel_core>& on,
-                                      const failure& what) {
+                                      const failure& what, bool is_reported) {
     const auto found = consumers_.find(which);
     if (on && (what || found == consumers_.end()))
         on->release();
@@ -318,9 +236,9 @@ void client_core::on_consumer_started(member_id which, const std::shared_ptr<cha
         return;
     const auto core = found->second.core;
     auto opened = std::move(found->second.opened);
-    if (restoring_ > 0 && what) {
+    if (is_reported && what) {
         report_.failures.push_back({"basic.consume " + core->queue_name(), reason_of(what)});
-    } else if (restoring_ > 0) {
+    } else if (is_reported) {
         ++report_.consumers;
         topology_.consumer_restored(core->queue_name());
     }
@@ -342,11 +260,21 @@ bool client_core::put_off(member_id which, const failure& what) {
     }
     if (replay_.is_last || !proto::may_pass_when_restoring(*what.reason))
         return false;
-    consumers_put_off_.insert(which);
-    if (!replay_.only_refused)
-        report_.refused_for_now.push_back(
-            {"basic.consume " + found->second.core->queue_name(), *what.reason});
+    retry_later(which, *what.reason);
     return true;
+}
+
+void client_core::retry_later(member_id id, const close_reason& reason) {
+    consumers_put_off_.insert(id);
+    note_refused_for_now(id, reason);
+}
+
+/// Only the event `recovered` lists these.
+void client_core::note_refused_for_now(member_id id, const close_reason& reason) {
+    const auto found = consumers_.find(id);
+    if (found != consumers_.end() && !recovery_.is_established())
+        report_.refused_for_now.push_back(
+            {"basic.consume " + found->second.core->queue_name(), reason});
 }
 
 /// The same between two losses: the consumer itself asks again.

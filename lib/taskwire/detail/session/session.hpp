@@ -68,6 +68,10 @@ class session final : public connection_core, public std::enable_shared_from_thi
         machine_.cancel_no_wait(where, consumer_tag);
         after_command();
     }
+    /// A request must follow, which also starts the write.
+    bool declare_no_wait(proto::channel_id where, const spec::queue::declare& method) {
+        return machine_.declare_no_wait(where, method);
+    }
     void set_quorum_possible(proto::channel_id where, bool is_possible) {
         machine_.set_quorum_possible(where, is_possible);
     }
