@@ -20,7 +20,9 @@ inline taskwire::client_options relay_options() {
 inline void start_relay(taskwire::loop_client& client) {
     client.request(taskwire::spec::queue::declare{.queue = "inbox", .durable = true});
     client.request(taskwire::spec::queue::declare{.queue = "outbox", .durable = true});
-    client.consume("inbox", {.prefetch_count = 64}, [&](const taskwire::delivery& message) {
+    const taskwire::consumer_options options{.prefetch_count = 64,
+                                             .on_cancel = taskwire::on_cancel::consume_again};
+    client.consume("inbox", options, [&](const taskwire::delivery& message) {
         std::cout << message.body() << '\n' << std::flush; // the work
         const auto settle = [&client, id = message.id()](const taskwire::publish_outcome& outcome) {
             using enum taskwire::publish_outcome::kind;

@@ -48,7 +48,7 @@ namespace taskwire::proto {
 enum class outcome : std::uint8_t {
     confirmed, ///< the broker has it, and it was routed if it was mandatory
     returned,  ///< no queue takes it; code and text are the broker's
-    nacked,    ///< the broker could not store it; publishing it again may succeed
+    nacked,    ///< a queue could not store it; other queues of its exchange may have it
     unknown,   ///< the channel or connection ended, or time ran out, before the broker answered
     refused,   ///< it was never sent, or the broker does not take it; the code says why
 };
