@@ -3,6 +3,7 @@
 #include <memory>
 
 #include <taskwire/detail/async/completions.hpp>
+#include <taskwire/detail/async/initiate.hpp>
 
 namespace taskwire::detail {
 
