@@ -4,7 +4,7 @@
 #include <asio/post.hpp>
 #include <doctest/doctest.h>
 
-#include "played_node.hpp"
+#include "scripted_node.hpp"
 
 /// A client whose broker has lost a node, is slow, or has yet to finish something.
 namespace taskwire::test {
@@ -17,8 +17,8 @@ constexpr spec::channel::close no_replica{
     406, "PRECONDITION_FAILED - stream 's' does not have a running replica on the local node", 60,
     20};
 
-struct played_client {
-    played_client() {
+struct node_and_client {
+    node_and_client() {
         options.connect.endpoints = {{"127.0.0.1", node.listener.port(), false}};
         options.connect.protocol.heartbeat = 0s;
         options.connect.protocol.close_timeout = 300ms;
@@ -75,7 +75,7 @@ struct played_client {
     std::string logged;
     asio::cancellation_signal cancellation;
     client_thread runner;
-    played_node node;
+    scripted_node node;
     client_options options;
     client program;
     publisher sender;
@@ -84,7 +84,7 @@ struct played_client {
 
 } // namespace
 
-TEST_CASE_FIXTURE(played_client, "twenty silent queues block one channel, and keep the host") {
+TEST_CASE_FIXTURE(node_and_client, "twenty silent queues block one channel, and keep the host") {
     node.channel_max = 4;
     open();
     std::set<std::string> dead;
@@ -106,7 +106,7 @@ TEST_CASE_FIXTURE(played_client, "twenty silent queues block one channel, and ke
     CHECK(node.connection_count == 2);
 }
 
-TEST_CASE_FIXTURE(played_client, "a silent queue takes no channel that a member needs") {
+TEST_CASE_FIXTURE(node_and_client, "a silent queue takes no channel that a member needs") {
     node.channel_max = 2;
     open();
     declare_and_bind("dead");
@@ -119,7 +119,7 @@ TEST_CASE_FIXTURE(played_client, "a silent queue takes no channel that a member 
     CHECK(await<completed>().consumers == 1);
 }
 
-TEST_CASE_FIXTURE(played_client, "a slow, empty broker gets no message before the bindings") {
+TEST_CASE_FIXTURE(node_and_client, "a slow, empty broker gets no message before the bindings") {
     open();
     declare_and_bind("first");
     declare_and_bind("second");
@@ -138,7 +138,7 @@ TEST_CASE_FIXTURE(played_client, "a slow, empty broker gets no message before th
     CHECK(await<recovered>().restored == 4);
 }
 
-TEST_CASE_FIXTURE(played_client, "recovery ends without a silent consumer, whose answer counts") {
+TEST_CASE_FIXTURE(node_and_client, "recovery ends without a silent consumer, whose answer counts") {
     open();
     consume("dead");
     lose({"dead"});
@@ -167,7 +167,7 @@ TEST_CASE_FIXTURE(played_client, "recovery ends without a silent consumer, whose
     }
 }
 
-TEST_CASE_FIXTURE(played_client, "a consumer that stays silent beyond the request timeout") {
+TEST_CASE_FIXTURE(node_and_client, "a consumer that stays silent beyond the request timeout") {
     options.connect.protocol.request_timeout = 5s;
     bool is_retried = true;
     SUBCASE("is retried when its channel is free") {}
@@ -192,7 +192,7 @@ TEST_CASE_FIXTURE(played_client, "a consumer that stays silent beyond the reques
     CHECK(node.connection_count == 2);
 }
 
-TEST_CASE_FIXTURE(played_client, "a bind without a guard waits for the former exclusive queue") {
+TEST_CASE_FIXTURE(node_and_client, "a bind without a guard waits for the former exclusive queue") {
     open();
     request(spec::exchange::declare{.exchange = "events", .type = "fanout", .auto_delete = true});
     request(spec::queue::declare{.exclusive = true});
@@ -213,7 +213,7 @@ TEST_CASE_FIXTURE(played_client, "a bind without a guard waits for the former ex
           std::string::npos);
 }
 
-TEST_CASE_FIXTURE(played_client, "a new consumer waits for the replica of its stream") {
+TEST_CASE_FIXTURE(node_and_client, "a new consumer waits for the replica of its stream") {
     open();
     node.refusals["basic.consume"] = no_replica;
     auto opening = program.open_consumer("s", {}, use_future);
@@ -237,7 +237,7 @@ TEST_CASE_FIXTURE(played_client, "a new consumer waits for the replica of its st
     }
 }
 
-TEST_CASE_FIXTURE(played_client, "a connection's wait for a replica can be cancelled") {
+TEST_CASE_FIXTURE(node_and_client, "a connection's wait for a replica can be cancelled") {
     const auto link =
         node.serve(connection::connect(runner.executor(), options.connect, use_future));
     node.refusals["basic.consume"] = no_replica;
@@ -248,7 +248,7 @@ TEST_CASE_FIXTURE(played_client, "a connection's wait for a replica can be cance
     CHECK_THROWS_WITH(node.serve(std::move(opening)), doctest::Contains("aborted"));
 }
 
-TEST_CASE_FIXTURE(played_client, "the error of a cancel names a stopped node and the remedy") {
+TEST_CASE_FIXTURE(node_and_client, "the error of a cancel names a stopped node and the remedy") {
     open();
     consume("orders");
     node.cancel_consumer("orders");

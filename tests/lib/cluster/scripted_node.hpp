@@ -12,9 +12,9 @@
 
 namespace taskwire::test {
 
-/// A node of RabbitMQ 4.3, played on the test's thread. Each channel handles its methods in order,
-/// so one that waits for a queue answers nothing else.
-class played_node {
+/// A node of RabbitMQ 4.3, simulated on the test's thread. Each channel handles its methods in
+/// order, so one that waits for a queue answers nothing else.
+class scripted_node {
   public:
     /// Serves the client, on one connection after another, until the condition holds.
     void serve_until(const std::function<bool()>& is_met) {
