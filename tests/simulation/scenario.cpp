@@ -155,7 +155,8 @@ scenario::scenario(dice& roll) {
     draw_window(*this, roll);
     draw_refusals(*this, dice{dice{roll}.next()});
     draw_rare_faults(*this, dice{~dice{roll}.next()});
-    merges_acks = dice{dice{roll}.next() + 2}.chance(50);
+    // With this offset the seeds of regressions.cpp do not merge, and so keep their meaning.
+    merges_acks = dice{dice{roll}.next() + 33529}.chance(50);
 }
 
 } // namespace taskwire::simulation
