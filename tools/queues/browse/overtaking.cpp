@@ -6,10 +6,6 @@
 
 namespace taskwire::tools::browse {
 
-overtaking::overtaking(int default_priority)
-    : default_priority_(default_priority),
-      started_at_(std::chrono::system_clock::now().time_since_epoch()) {}
-
 int overtaking::effective_priority(const delivery& task) const {
     const auto priority = task.properties().priority;
     return priority ? int{*priority} : default_priority_;
@@ -26,9 +22,12 @@ void overtaking::on_task(const delivery& task) {
     lowest_priority_ = std::min(lowest_priority_, priority);
     highest_priority_ = std::max(highest_priority_, priority);
     ++task_count_;
-    if (since)
-        ++(*since <= std::chrono::floor<std::chrono::milliseconds>(started_at_) ? earlier_count_
-                                                                                : later_count_);
+    if (!since)
+        return;
+    const bool is_later = *since > std::chrono::floor<std::chrono::milliseconds>(started_at_);
+    ++(is_later ? later_count_ : earlier_count_);
+    if (is_later && task.properties().priority.value_or(0) > 0)
+        ++later_with_priority_count_;
 }
 
 void overtaking::on_repeat(const delivery& task) {
@@ -40,19 +39,29 @@ bool overtaking::is_urgent(int priority) const {
            std::min(default_priority_, lowest_priority_);
 }
 
+bool overtaking::has_shortfall() const {
+    return later_with_priority_count_ > 0 && lowest_priority_ > 0 &&
+           task_count_ - later_with_priority_count_ < start_count_ &&
+           task_count_ < shortfall_limit_;
+}
+
 bool overtaking::has_passed_end() const {
+    if (has_shortfall())
+        return false;
     const bool is_ordinary = has_one_priority() && later_count_ < task_count_;
     return !is_urgent(lowest_repeat_priority_) ||
            (is_ordinary && lowest_repeat_priority_ == lowest_priority_);
 }
 
-bool overtaking::may_hide_tasks(std::uint64_t start_count) const {
-    if (has_one_priority() && earlier_count_ >= start_count)
+bool overtaking::may_hide_tasks() const {
+    if (has_shortfall())
+        return true;
+    if (has_one_priority() && earlier_count_ >= start_count_)
         return false;
     std::uint64_t urgent_count = 0;
     for (const auto& [priority, count] : possible_arrivals_)
         urgent_count += is_urgent(priority) ? count : 0;
-    return urgent_count > 0 && task_count_ - urgent_count < start_count && !has_passed_end();
+    return urgent_count > 0 && task_count_ - urgent_count < start_count_ && !has_passed_end();
 }
 
 } // namespace taskwire::tools::browse

@@ -2,6 +2,7 @@
 
 #include <taskwire/message.hpp>
 
+#include <algorithm>
 #include <chrono>
 #include <cstdint>
 #include <limits>
@@ -15,11 +16,20 @@ namespace taskwire::tools::browse {
 /// A task is *urgent* if its priority is above the queue's default, or above that of another task.
 /// An urgent task does not count, unless it is older than the pass and came in priority order.
 /// If old and new tasks all have one priority, that is the queue's ordinary one.
+///
+/// Tasks of a lower priority than any that was read can still be hidden. If nobody else takes
+/// tasks, that shows as a *shortfall*: new tasks with a priority have come in place of old ones.
 class overtaking {
   public:
     /// `default_priority` is what the queue gives to a task without one. Construct it right after
     /// the tasks are counted.
-    explicit overtaking(int default_priority = 0);
+    overtaking(int default_priority, std::uint64_t start_count)
+        : default_priority_(default_priority), start_count_(start_count) {}
+
+    /// Once so many tasks are read, a shortfall is put down to workers, expiry or a wrong clock.
+    void limit_shortfall(std::uint64_t task_count) {
+        shortfall_limit_ = std::min(shortfall_limit_, task_count);
+    }
 
     /// For a task that the pass reads for the first time.
     void on_task(const delivery& task);
@@ -31,20 +41,25 @@ class overtaking {
     /// True if a copy that is not urgent has come back. It was behind all older tasks.
     bool has_passed_end() const;
     /// True if some of the `start_count` tasks may still be unread.
-    bool may_hide_tasks(std::uint64_t start_count) const;
+    bool may_hide_tasks() const;
 
   private:
     bool has_one_priority() const { return lowest_priority_ == highest_priority_; }
+    bool has_shortfall() const;
     int effective_priority(const delivery& task) const;
 
     int default_priority_;
-    std::chrono::system_clock::duration started_at_; // since 1970
+    std::uint64_t start_count_;
+    std::chrono::system_clock::duration started_at_ =
+        std::chrono::system_clock::now().time_since_epoch();
+    std::uint64_t shortfall_limit_ = std::numeric_limits<std::uint64_t>::max();
     int lowest_priority_ = std::numeric_limits<int>::max();
     int highest_priority_ = 0;
     int lowest_repeat_priority_ = std::numeric_limits<int>::max();
     std::uint64_t task_count_ = 0;
-    std::uint64_t earlier_count_ = 0;                // tasks with a timestamp before the start
-    std::uint64_t later_count_ = 0;                  // and after it
+    std::uint64_t earlier_count_ = 0; // tasks with a timestamp before the start
+    std::uint64_t later_count_ = 0;   // and after it
+    std::uint64_t later_with_priority_count_ = 0;
     std::map<int, std::uint64_t> possible_arrivals_; // by priority
 };
 

@@ -18,6 +18,7 @@ namespace {
 // How far a search reads beyond the number of tasks that the queue had at its start.
 constexpr std::uint64_t extra_task_count_max = 10'000;
 constexpr int extra_round_count_max = 32; // each round can keep a channel open
+constexpr std::uint64_t shortfall_margin = 20;
 
 /// From RabbitMQ 4.3 on, a quorum queue ranks a task without a priority above the lowest ones.
 int default_priority_of(bool is_classic, const broker_version& version) {
@@ -68,7 +69,9 @@ asio::awaitable<pass_end> queue_pass::prepare(int default_priority) {
     const bool exists = co_await reader_->open();
     if (!exists)
         co_return pass_end::no_such_queue;
-    overtaking_ = overtaking(default_priority);
+    overtaking_ = overtaking(default_priority, reader_->count().value_or(0));
+    if (plan_.keeping.may_have_workers && reader_->has_company())
+        overtaking_.limit_shortfall(0);
     if (plan_.limit)
         reader_->limit(*plan_.limit);
     if (plan_.approve) {
@@ -160,6 +163,10 @@ asio::awaitable<void> queue_pass::read_all() {
                                         round == extra_round_count_max);
         if (unread == 0 || was_overtaken_)
             break;
+        // A worker that polls, or has just started, was not counted as a consumer. So a shortfall
+        // is followed only through the present backlog, with a margin for further arrivals.
+        if (plan_.keeping.may_have_workers)
+            overtaking_.limit_shortfall(reader_->read() + 2 * unread + shortfall_margin);
         // The rounds start small, because a copy that is read again loses its place.
         reader_->read_on(std::min({unread + slack, extra + 1, extra_task_count_max - extra}));
         if (unread <= extra + 1)
@@ -200,7 +207,7 @@ asio::awaitable<void> queue_pass::visit(read_task task) {
 bool queue_pass::may_have_missed_tasks() const {
     const std::uint64_t count = reader_->count().value_or(0);
     return reader_->read() >= count && !reader_->is_exhausted() && signal_ == 0 && !is_chased_ &&
-           overtaking_.may_hide_tasks(count);
+           overtaking_.may_hide_tasks();
 }
 
 /// Counts the ready tasks that are not our copies. Another consumer takes urgent copies before the

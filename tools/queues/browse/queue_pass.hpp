@@ -114,7 +114,7 @@ class queue_pass {
     std::string alarm_reason_; // the reason in connection.blocked
     control_channel copies_;
     run_marks marks_;
-    overtaking overtaking_;
+    overtaking overtaking_{0, 0};
     std::unique_ptr<returner> returner_;
     end_signals signals_;
     int signal_ = 0;

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 """A search finds the tasks that were in the queue at its start, although new ones overtake them."""
+import datetime
 import itertools
 import time
 
@@ -8,6 +9,7 @@ from scripted_broker import CONSUME
 from selection_support import SelectionCase, numbers
 
 WANTED = [f"wanted{each}" for each in range(5)]
+LATER = int(time.time()) + 3600  # a timestamp after the start of any search
 
 
 class UrgentArrivals(SelectionCase):
@@ -59,6 +61,38 @@ class UrgentArrivals(SelectionCase):
     def test_tasks_without_a_priority_that_overtake_low_ones(self):
         self.publish(*numbers(20), *WANTED, priority=1)
         self.search([["new"] * 10], "move", "--match", "wanted", self.queue, self.failed)
+        self.assertEqual(self.bodies(self.failed), WANTED)
+
+    def test_arrivals_with_the_priority_of_the_first_tasks(self):
+        self.publish(*numbers(20), priority=9, timestamp=1)
+        self.publish(*WANTED)
+        self.search([["urgent"] * 10], "move", "--match", "wanted", self.queue, self.failed, priority=9,
+                    timestamp=LATER)
+        self.assertEqual(self.bodies(self.failed), WANTED)
+
+    def remove_behind_new_failures(self, priority):
+        headers = {"task-error": "new", "task-failed-at": datetime.datetime.fromtimestamp(LATER, datetime.UTC)}
+        err = self.search([["urgent"] * 10], "failed", self.queue, "--failed-queue", self.queue, "rm", "all", "-y",
+                          "--match", "wanted", priority=priority, headers=headers)[1]
+        self.assertEqual(err, "5 deleted\n")
+
+    def test_new_failures_with_a_low_priority(self):
+        self.publish(*WANTED, priority=1)
+        self.remove_behind_new_failures(priority=3)
+
+    def test_new_failures_in_a_long_queue_of_their_priority(self):
+        self.channel = self.connection.channel()  # without confirms, which would take too long
+        self.publish(*numbers(1000), priority=9, timestamp=1)
+        self.publish(*WANTED)
+        self.until_count(1005)
+        self.channel.confirm_delivery()
+        self.remove_behind_new_failures(priority=9)
+
+    def test_a_fast_clock_does_not_fail_a_search(self):
+        self.publish("first", priority=9, timestamp=1)
+        self.publish(*numbers(20), *WANTED, priority=9, timestamp=LATER)
+        self.search(itertools.repeat(["new"] * 30), "move", "--match", "wanted", self.queue, self.failed,
+                    priority=9, timestamp=LATER)
         self.assertEqual(self.bodies(self.failed), WANTED)
 
     def test_steady_arrivals(self):
