@@ -16,17 +16,41 @@ std::map<std::string, std::set<std::string>> passwords_by_prefix;
 
 /// `url` starts after its "://". A password may contain any character, because users forget to
 /// escape them.
-void remember_login_password(std::string_view url) {
+void remember_login_password(std::string_view url, bool is_http) {
     const std::string_view login = url.substr(0, url.rfind('@'));
     const std::size_t colon = login.find_first_of(":/[");
     if (login.size() == url.size() || colon == std::string_view::npos || login[colon] != ':')
         return;
     const std::string_view password = login.substr(colon + 1);
+    if (password.starts_with("5672/") || password.starts_with("5671/"))
+        return; // AMQP's own ports, after which parse_uri() accepts an '@' in the vhost
     const std::size_t digit_count = password.find_first_not_of("0123456789");
-    if (digit_count > 0 && digit_count < password.size() && password[digit_count] == '/')
-        return; // a port, as in host:80/@name
+    if (is_http && digit_count > 0 && digit_count < password.size() &&
+        password.substr(digit_count) == "/")
+        return; // a port, as in http://host:80/@name
     passwords_by_prefix[std::string(colon == 0 ? "//:" : login.substr(0, colon + 1))].emplace(
         password);
+}
+
+/// Finds USER:PASSWORD@HOST in a word without a scheme, which may be a list of them.
+void remember_bare_logins(std::string_view word) {
+    constexpr std::size_t password_size_max = 4096; // a word can be a task's whole body
+    const bool is_short_option = word.starts_with('-') && !word.starts_with("--");
+    const std::size_t last_at = word.rfind('@');
+    word = word.substr(0, last_at == std::string_view::npos ? 0 : last_at);
+    for (std::size_t colon = word.find(':'); colon != std::string_view::npos;
+         colon = word.find(':')) {
+        std::string_view user = word.substr(0, colon);
+        user.remove_prefix(user.find_last_of("=,/") + 1);
+        word.remove_prefix(colon + 1);
+        if (word.starts_with('/') || user.ends_with('"'))
+            continue; // a path, as in unix:/run/worker@1, or JSON
+        user.remove_prefix(user.find_last_of("'\"") + 1);
+        if (is_short_option) // it is unknown where the option's value starts
+            user = {};
+        passwords_by_prefix[std::string(user) + ':'].emplace(word.substr(0, password_size_max));
+        word.remove_prefix(std::min(word.find('@'), word.size()));
+    }
 }
 
 /// The parameter `password` is the passphrase of a private key.
@@ -59,12 +83,20 @@ std::size_t shown_password_size(std::string_view text, std::string_view password
 void remember_passwords(std::string_view text) {
     constexpr std::string_view scheme_end = "://";
     const std::scoped_lock lock(passwords_mutex);
+    for (std::string_view rest = text; !rest.empty();) {
+        std::string_view word = rest.substr(0, rest.find_first_of(" \t\r\n"));
+        rest.remove_prefix(std::min(word.size() + 1, rest.size()));
+        word = word.substr(0, word.find(scheme_end));
+        remember_bare_logins(word);
+        remember_key_passphrase(word.substr(std::min(word.find('?'), word.size())));
+    }
     for (std::size_t position = text.find(scheme_end); position != std::string_view::npos;) {
+        const std::string_view before = text.substr(0, position);
         text.remove_prefix(position + scheme_end.size());
         position = text.find(scheme_end);
         std::string_view url = text.substr(0, position);
         url = url.substr(0, url.find_first_of("\r\n"));
-        remember_login_password(url);
+        remember_login_password(url, before.ends_with("http") || before.ends_with("https"));
         remember_key_passphrase(url);
     }
 }
