@@ -86,7 +86,7 @@ taskwire_add_folder(commands/bench
         producer_lane.cpp report.cpp run.cpp stamp.cpp verifier.cpp
     USES taskwire_tools_broker taskwire_tools_process nlohmann_json::nlohmann_json)
 taskwire_add_folder(commands/cancel
-    SOURCES cancel.cpp cancel_call.cpp options.cpp
+    SOURCES cancel.cpp cancel_call.cpp options.cpp task_remover.cpp
     USES taskwire_tools_admin)
 taskwire_add_folder(commands/check
     SOURCES help_text.cpp run.cpp
@@ -119,8 +119,9 @@ taskwire_add_folder(commands/purge
     SOURCES purge.cpp
     USES taskwire_tools_admin)
 taskwire_add_folder(commands/schedule
-    SOURCES cron_expression.cpp crontab.cpp driver.cpp entry_history.cpp history.cpp options.cpp
-        planner.cpp recurrence.cpp run.cpp run_log.cpp status.cpp turn.cpp zone.cpp
+    SOURCES cron_expression.cpp crontab.cpp driver.cpp driver_turns.cpp entry_history.cpp
+        history.cpp options.cpp planner.cpp recurrence.cpp run.cpp run_log.cpp status.cpp turn.cpp
+        zone.cpp
     USES taskwire_tools_admin taskwire_tools_health taskwire_tools_input)
 taskwire_add_folder(commands/status
     SOURCES status.cpp

@@ -2,22 +2,19 @@
 
 #include <commands/cancel/cancel_call.hpp>
 #include <commands/cancel/options.hpp>
+#include <commands/cancel/task_remover.hpp>
 #include <common/io/escalate.hpp>
-#include <common/io/host_name.hpp>
 #include <common/task_format/task_parser.hpp>
 #include <common/units/number.hpp>
 #include <queues/admin/work_queue_pass.hpp>
-#include <queues/browse/unknown_outcome.hpp>
 #include <queues/stats/status_text.hpp>
 
 #include <taskwire/printable.hpp>
-#include <taskwire/wire.hpp>
 
 #include <asio/co_spawn.hpp>
 #include <fmt/format.h>
 
 #include <csignal>
-#include <ctime>
 #include <memory>
 
 namespace taskwire::tools::admin {
@@ -153,10 +150,17 @@ class canceller {
             co_return;
         pass_ = std::make_unique<browse::queue_pass>(session_.pool(), session_.log());
         source_ = name;
+        remover_ =
+            std::make_unique<task_remover>(session_, *pass_,
+                                           removal_plan{.queue = queue_,
+                                                        .source = name,
+                                                        .failed_queue = failed_queue_,
+                                                        .do_workers_reply = do_workers_reply_},
+                                           [this](const delivery& task) { record(task); });
         const browse::pass_plan plan{.queue = name,
                                      .visit = std::bind_front(&canceller::visit, this),
-                                     .make_room = [this] { return settle(); },
-                                     .conclude = [this] { return settle(); }};
+                                     .make_room = [this] { return remover_->settle(); },
+                                     .conclude = [this] { return remover_->settle(); }};
         const pass_planner planner = std::bind_front(&canceller::adapt, this);
         const int exit_status =
             co_await pass_over(session_, session_.pool().main(), *pass_, plan, planner);
@@ -164,8 +168,8 @@ class canceller {
             shared_queue_ = name;
         if (pass_->was_overtaken())
             overtaken_queue_ = name;
-        if (problem_)
-            throw advice_error(*problem_);
+        if (const std::optional<advice>& problem = remover_->problem())
+            throw advice_error(*problem);
         if (exit_status != 0)
             throw reported_error(exit_status);
         if (!check_search_is_complete(session_.log(), *pass_, name))
@@ -207,10 +211,12 @@ class canceller {
     /// are still read and put back, to keep the order of the queue.
     asio::awaitable<void> visit(browse::read_task task) {
         const bool is_selected =
-            signal_ == 0 && !problem_ && options_.selection.matches(task.message);
+            signal_ == 0 && !remover_->problem() && options_.selection.matches(task.message);
         if (is_selected && !options_.is_dry_run) {
             const auto selected = std::make_shared<browse::read_task>(std::move(task));
-            co_await move_to_failed_queue(selected);
+            if (!std::exchange(has_failed_queue_, true))
+                co_await create_failed_queue(reader_.connection(), failed_queue_);
+            co_await remover_->copy_to_failed_queue(selected);
             co_return;
         }
         if (is_selected)
@@ -227,93 +233,6 @@ class canceller {
             return;
         ++chained_count_;
         session_.log().detail(fmt::format("not cancelled: {} in {}", id, source_));
-    }
-
-    asio::awaitable<void> move_to_failed_queue(std::shared_ptr<browse::read_task> task) {
-        control_channel& outlet = pass_->copies();
-        if (!std::exchange(has_failed_queue_, true))
-            co_await create_failed_queue(reader_.connection(), failed_queue_);
-        co_await outlet.ready();
-        const delivery& message = task->message;
-        failure_note note{.attempt = attempt_of(message.properties()) - 1,
-                          .error = std::string(cancelled_error),
-                          .host = host_name(),
-                          .failed_at_s = static_cast<std::uint64_t>(std::time(nullptr)),
-                          .queue = queue_,
-                          .origin = origin_of(message)};
-        // A delayed task was published straight to its retry queue, but belongs to the work queue.
-        if (note.origin.routing_key == source_)
-            note.origin.routing_key = queue_;
-        task_copy copy(message.properties(), note, "", outlet.login());
-        if (wire::measure(copy.properties()).size <= browse::small_properties_size_max) {
-            outlet.publish(
-                failed_queue_, copy.properties(), message.body(),
-                [this, task](const publish_outcome& outcome) { on_copied(*task, outcome); });
-            co_return;
-        }
-        publish_outcome outcome =
-            co_await outlet.publish(failed_queue_, copy.message(), message.body());
-        while (outcome.code() == errc::header_exceeds_frame_max && copy.shrink())
-            outcome = co_await outlet.publish(failed_queue_, copy.message(), message.body());
-        on_copied(*task, outcome);
-    }
-
-    void on_copied(browse::read_task& task, const publish_outcome& outcome) {
-        if (outcome.confirmed())
-            return copied_.push_back(std::move(task));
-        pass_->keep(std::move(task));
-        if (outcome.code() == reply_code::access_refused)
-            problem_ = advise(outcome.code(), outcome.text(), session_.context(failed_queue_));
-        else if (!problem_)
-            problem_ = {fmt::format("'{}' did not accept a task: {} ({})", failed_queue_,
-                                    to_string(outcome.what()), outcome.text()),
-                        "it may be full or unavailable; the remaining tasks were not cancelled",
-                        exit_code::temporary};
-    }
-
-    /// Finishes the cancelled tasks in the same order as a worker: waits until their copies in the
-    /// failed queue are confirmed, sends the replies, and then acknowledges the originals.
-    asio::awaitable<void> settle() {
-        co_await pass_->copies().drain();
-        const std::vector<browse::read_task> tasks = std::exchange(copied_, {});
-        for (const browse::read_task& each : tasks)
-            co_await send_reply(each.message);
-        co_await pass_->copies().drain();
-        for (const browse::read_task& each : tasks) {
-            record(each.message);
-            if (each.message.redelivered() && crash_marks_of(each.message).counted != 0U &&
-                source_ == queue_)
-                session_.log().warning_once(
-                    "a cancelled task had been delivered before; if its worker has just lost the "
-                    "connection, its command may still be running");
-            pass_->reader().acknowledge(each.where, [this](settle_result result) {
-                if (result != settle_result::sent)
-                    problem_ = advise_on_lost_acks(
-                        source_, "cancelled tasks may still run; run the command again");
-            });
-        }
-    }
-
-    asio::awaitable<void> send_reply(const delivery& task) {
-        const spec::basic::properties request = task.properties();
-        const std::string_view address = request.reply_to.value_or("");
-        if (address.empty() || (!do_workers_reply_ && !is_reply_queue(address)))
-            co_return;
-        co_await pass_->copies().ready();
-        const std::string id = task_id_of(task);
-        const table headers =
-            make_reply_headers({.task_id = id,
-                                .error = cancelled_error,
-                                .attempt = static_cast<std::int64_t>(attempt_of(request))});
-        const spec::basic::properties properties{.headers = headers.view(),
-                                                 .delivery_mode = 2,
-                                                 .correlation_id =
-                                                     request.correlation_id.value_or(id)};
-        pass_->copies().publish(address, properties, "", [this](const publish_outcome& outcome) {
-            if (!outcome.confirmed() && outcome.what() != publish_outcome::kind::returned)
-                session_.log().warning_once("a reply was not accepted, so a producer may go on "
-                                            "waiting for a cancelled task");
-        });
     }
 
     void record(const delivery& task) {
@@ -383,11 +302,9 @@ class canceller {
     cancel_call workers_;
     end_signals signals_;
     std::string failed_queue_;
+    std::unique_ptr<task_remover> remover_;
     std::unique_ptr<browse::queue_pass> pass_;
-    std::string source_; // the queue that pass_ reads
-    /// Originals whose copy in the failed queue is confirmed, and that are not yet acknowledged.
-    std::vector<browse::read_task> copied_;
-    std::optional<advice> problem_;
+    std::string source_;                               // the queue that pass_ reads
     std::map<std::string_view, std::uint64_t> counts_; // tasks found, by state
     std::string listing_;
     std::string shared_queue_; // a queue that another pass was reading at the same time

@@ -57,12 +57,13 @@ class driver {
 
     instant corrected_time() const { return current_time() + clock_.offset(); }
     void observe_clock();
-    asio::awaitable<void> correct_clock(turn& active);
-
     void advance();
+
+    // driver_turns.cpp
     void start_turns();
     asio::awaitable<void> run_turn(std::string queue, lane& work);
     asio::awaitable<std::optional<advice>> publish_due_runs(const std::string& queue, lane& work);
+    asio::awaitable<void> correct_clock(turn& active);
     asio::awaitable<void> report_missing_history(const std::string& queue, const lane& work);
     std::string policy_for(const std::string& state_queue) const;
     void on_turn_failed(lane& work, const advice& problem);
