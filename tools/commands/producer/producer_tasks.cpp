@@ -165,8 +165,7 @@ task_outcome producer::explain(const tracked_task& task, const publish_outcome& 
         report_.on_returned(task, outcome.text());
         return task_outcome::returned;
     case kind::nacked:
-        report_.on_unconfirmed(
-            task, "the broker nacked it; the queue may be full, or its node may be down");
+        report_.on_nacked(task);
         return task_outcome::nacked;
     case kind::unknown:
     case kind::refused:

@@ -44,6 +44,18 @@ void run_report::on_returned(const tracked_task& task, std::string_view broker_t
                                    broker_text));
 }
 
+/// The broker nacks a task if any of its queues refuses it, and the others keep their copies.
+void run_report::on_nacked(const tracked_task& task) {
+    const task_properties& properties = options_.properties;
+    if (options_.exchange || !properties.cc.empty() || !properties.bcc.empty())
+        on_unconfirmed(
+            task, "the broker nacked it; one of its queues may be full, or on a node that is down; "
+                  "other queues may have the task, so publishing it again can duplicate it");
+    else
+        on_unconfirmed(task,
+                       "the broker nacked it; the queue may be full, or its node may be down");
+}
+
 void run_report::on_unconfirmed(const tracked_task& task, std::string_view cause,
                                 std::string_view remedy) {
     print_task_error(fmt::format("{}: {}", label_of(task, options_.input), cause), remedy);
@@ -128,6 +140,9 @@ int run_report::finish(const input_loop& input, const result_counts& results) {
     if (repeated_count_ > 0)
         log_.warning(fmt::format("{} had to be published again, and may run twice",
                                  count_of(repeated_count_)));
+    if (const std::uint64_t late = ledger_.confirmed_by_reply_count(); late > 0)
+        log_.warning(fmt::format("{} had no confirm in time, but ran and returned a result",
+                                 count_of(late)));
     const auto time_until = [start = *started_at_](clock::time_point end) {
         return std::chrono::duration_cast<std::chrono::milliseconds>(end - start);
     };

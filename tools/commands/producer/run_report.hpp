@@ -32,6 +32,7 @@ class run_report {
     // Errors of single tasks. Without -v, only the first ten are printed.
     void on_refused(const bad_record& cause);
     void on_returned(const tracked_task& task, std::string_view broker_text);
+    void on_nacked(const tracked_task& task);
     void on_unconfirmed(const tracked_task& task, std::string_view cause,
                         std::string_view remedy = {});
 

@@ -23,6 +23,9 @@ enum class result_order {
 /// task is settled by the outcome of its publish or, with --wait, once its result is printed or
 /// missing. A task that only awaits its result takes 16 bytes of memory; its other data is in a
 /// spool.
+///
+/// With --wait, a task whose outcome is unknown is *overdue*: nothing waits for its reply, but a
+/// reply that comes is accepted, and stands in for the confirm.
 /// *Thread safety*: none.
 class task_ledger {
   public:
@@ -54,7 +57,7 @@ class task_ledger {
     const task_counts& counts() const { return counts_; }
 
     /// Stores the reply to a task. Returns false if the task awaits no reply, as when a reply has
-    /// already arrived.
+    /// already arrived, or if it is too late to print the result in input order.
     bool on_reply(std::uint64_t number, std::string_view headers, std::string_view output);
 
     /// Returns the next result to print. Call on_printed() once the result is written to stdout.
@@ -73,7 +76,10 @@ class task_ledger {
     /// Tests the tasks that await a reply, in input order, until one matches.
     bool any_awaited(const std::function<bool(const tracked_task&)>& matches) const;
     bool is_awaited_up_to(std::uint64_t number) const;
-    bool is_settled() const { return entries_.empty(); }
+    /// True if nothing is left to wait for. Overdue tasks remain until stop_waiting().
+    bool is_settled() const { return awaited_count_ == 0 && arrived_count_ == 0; }
+    /// How many tasks count as confirmed only because their replies have arrived.
+    std::uint64_t confirmed_by_reply_count() const { return confirmed_by_reply_count_; }
     std::uint64_t awaited_count() const { return awaited_count_; }
     std::uint64_t missing_count() const { return missing_count_; }
     /// The first task whose result is missing.
@@ -81,7 +87,7 @@ class task_ledger {
     std::error_code fault() const { return spool_.fault(); }
 
   private:
-    enum class stage : std::uint8_t { awaited, arrived, done, unconfirmed, missing };
+    enum class stage : std::uint8_t { awaited, overdue, arrived, done, unconfirmed, missing };
     struct entry {
         spool::position task_at = 0;
         spool::position result_at : 56 = 0;
@@ -91,11 +97,14 @@ class task_ledger {
     struct sent_task {
         tracked_task task;
         bool has_outcome = false;
+        bool has_reply = false;
     };
 
     void count(const tracked_task& task, task_outcome outcome);
     entry* find(std::uint64_t number, stage state);
-    void mark_missing(stage state);
+    void revive(std::uint64_t number);
+    void change_all(stage from, stage to);
+    bool must_keep_first();
     void settle();
     void pass_on(const tracked_task& first);
 
@@ -111,7 +120,12 @@ class task_ledger {
     std::uint64_t next_in_order_ = 1;    // the next task to print, with --keep-order
     std::deque<std::uint64_t> arrivals_; // the tasks to print, without --keep-order
     std::uint64_t awaited_count_ = 0;
+    std::uint64_t arrived_count_ = 0;
     std::uint64_t missing_count_ = 0;
+    std::uint64_t confirmed_by_reply_count_ = 0;
+    std::uint64_t last_in_order_ = 0; // the last task that was printed, with --keep-order
+    /// The spool's end when an overdue task started to keep later tasks in the ledger.
+    std::optional<spool::position> held_from_;
     std::optional<tracked_task> first_missing_;
 };
 

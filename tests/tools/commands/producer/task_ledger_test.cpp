@@ -100,4 +100,46 @@ TEST_CASE("a result that the reader has not taken is missing") {
     CHECK(f.ledger.missing_count() == 1);
 }
 
+TEST_CASE("a reply stands in for a confirm that has timed out, but is not awaited") {
+    ledger_fixture f(false, 3);
+    f.ledger.on_reply(3, "", "c");
+    CHECK(f.print() == "c");
+    f.ledger.abandon_outcomes();
+    CHECK(f.ledger.is_settled());
+    CHECK(f.ledger.on_reply(1, "", "a"));
+    CHECK_FALSE(f.ledger.is_settled());
+    CHECK(f.print() == "a");
+    f.ledger.abandon_results();
+    CHECK(f.settled == "+2+");
+    CHECK(f.ledger.counts().confirmed == 2);
+    CHECK(f.ledger.counts().unknown == 1);
+    CHECK(f.ledger.missing_count() == 0);
+}
+
+TEST_CASE("in order, a late result is printed unless a later one was") {
+    ledger_fixture f(true, 4);
+    for (const std::uint64_t number : {1U, 2U, 3U})
+        f.ledger.on_outcome(number, task_outcome::unknown);
+    CHECK(f.print().empty());
+    CHECK(f.ledger.on_reply(2, "", "b"));
+    CHECK(f.print() == "b");
+    CHECK_FALSE(f.ledger.on_reply(1, "", "a"));
+    f.ledger.on_reply(4, "", "d");
+    CHECK(f.ledger.next_result()); // the reader has not taken it yet
+    CHECK_FALSE(f.ledger.on_reply(3, "", "c"));
+    f.ledger.on_printed(4);
+    CHECK(f.settled == "1+3+");
+}
+
+TEST_CASE("a task without a confirm does not keep later results for ever") {
+    ledger_fixture f(false, 65);
+    f.ledger.on_outcome(1, task_outcome::unknown);
+    for (std::uint64_t number = 2; number <= 65; ++number) {
+        CHECK(f.settled.empty());
+        f.ledger.on_reply(number, "", std::string(std::size_t{1} << 20U, 'x'));
+        f.print();
+    }
+    CHECK(f.settled == "1" + std::string(64, '+'));
+}
+
 } // namespace taskwire::tools::producer
