@@ -17,6 +17,7 @@ constexpr consumer_options reply_consuming{.prefetch_count = 1'000,
 constexpr std::chrono::seconds silence_max{3};
 constexpr std::chrono::seconds replacement_interval{5};
 constexpr std::chrono::milliseconds update_interval{100};
+constexpr int deletion_count_max = 3;
 
 } // namespace
 
@@ -45,7 +46,9 @@ struct reply_queues::entry : address {
     std::shared_ptr<consumer_core> consumer;
     bool is_new = true; ///< it has never had a consumer
     bool may_exist = false;
+    bool may_lack_replicas = false; ///< a quorum queue whose declaration met an outage
     bool is_given_up = false;
+    int deletion_count = 0;
     time_point unavailable_from = never;
     time_point retry_at{};
     proto::growing_pause backoff{update_interval, std::chrono::seconds{2}};
@@ -99,7 +102,8 @@ bool reply_queues::prepare() {
     if (is_stopped_ || on_closed_)
         return false;
     const auto is_useless = [this](const entry_ptr& each) {
-        return each->is_given_up || (each->is_unavailable() && now() >= replaceable_from_);
+        return each->is_given_up ||
+               (each->is_unavailable() && !each->may_lack_replicas && now() >= replaceable_from_);
     };
     if (client_->is_connected() && std::ranges::all_of(queues_, is_useless)) {
         if (queues_.empty())
@@ -112,7 +116,7 @@ bool reply_queues::prepare() {
         added.name = plan.name();
         added.arguments = table{plan.arguments()};
     }
-    if (!queues_.empty() && queues_.back()->is_new)
+    if (!queues_.empty() && queues_.back()->is_new && !queues_.back()->is_given_up)
         start_attempt(queues_.back());
     update_later();
     return false;
@@ -179,7 +183,7 @@ void reply_queues::start_attempt(const entry_ptr& queue) {
 
 void reply_queues::on_channel(const entry_ptr& queue, const failure& fault) {
     if (!is_needed(queue))
-        return fault ? forget(queue) : remove(queue);
+        return fault ? on_removed(queue, fault) : remove(queue);
     if (fault.code == errc::channels_exhausted && queue->is_new)
         return on_subscribed(queue, fault);
     // A failure to open a channel concerns the connection, and says nothing about the queue.
@@ -197,7 +201,12 @@ void reply_queues::on_channel(const entry_ptr& queue, const failure& fault) {
 void reply_queues::on_declared(const entry_ptr& queue, const failure& fault) {
     if (fault) {
         queue->may_exist = is_outage(fault);
+        queue->may_lack_replicas = queue->may_exist && type_ == queue_type::quorum;
         return on_subscribed(queue, fault);
+    }
+    if (queue->may_lack_replicas) { // consuming from it could close the connection
+        queue->unavailable_from = never;
+        return remove(queue);
     }
     queue->consumer = std::make_shared<consumer_core>(
         client_->queue(), consumer_request{queue->name, reply_consuming});
@@ -294,8 +303,15 @@ void reply_queues::check_drained(std::function<void(bool)> done) {
 
 void reply_queues::remove(const entry_ptr& queue) {
     queue->is_given_up = true;
-    if (!queue->may_exist || queue->is_unavailable() || !client_->is_connected())
+    if (!queue->may_exist)
         return forget(queue);
+    // A quorum queue is costly, so its deletion waits until another one shows that a majority is
+    // up.
+    const bool is_quorum = type_ == queue_type::quorum;
+    if (is_quorum && is_ready())
+        queue->unavailable_from = now() + silence_max;
+    if (queue->is_unavailable() || !client_->is_connected())
+        return is_quorum && !on_closed_ ? queue->release() : forget(queue);
     queue->retry_at = {};
     if (!queue->channel)
         return start_attempt(queue);
@@ -305,10 +321,19 @@ void reply_queues::remove(const entry_ptr& queue) {
     if (queue->consumer)
         queue->consumer->stop(0, [](const failure&) {});
     queue->request(spec::queue::delete_{.queue = queue->name},
-                   deferred(&reply_queues::forget, queue));
+                   deferred(&reply_queues::on_removed, queue));
 }
 
-void reply_queues::forget(const entry_ptr& queue, const failure& /*ignored*/) {
+void reply_queues::on_removed(const entry_ptr& queue, const failure& fault) {
+    if (type_ != queue_type::quorum || !is_outage(fault) ||
+        ++queue->deletion_count == deletion_count_max)
+        return forget(queue);
+    queue->release();
+    queue->is_given_up = true;
+    queue->unavailable_from = now();
+}
+
+void reply_queues::forget(const entry_ptr& queue) {
     queue->release();
     std::erase(queues_, queue);
 }

@@ -18,8 +18,13 @@ namespace taskwire::detail {
 /// all reply queues are unavailable, a new one is declared. An earlier queue is retried for as long
 /// as a call may await a reply from it. The client does not restore these consumers, because a
 /// queue that does not answer would hold up its whole recovery.
-/// *Lifetimes*: the handlers are called until `stop`, and never inside a call of the owner.
-/// *Thread safety*: only on the strand.
+///
+/// Without a majority of the nodes, the declaration of a quorum queue times out. The broker still
+/// records the queue when the majority is back, but does not start its replicas. So that
+/// declaration is repeated under the same name until it is answered, and then the queue is deleted
+/// and replaced. *Source*: RabbitMQ 4.3.5, rabbit_quorum_queue.erl, start_cluster/1. *Lifetimes*:
+/// the handlers are called until `stop`, and never inside a call of the owner. *Thread safety*:
+/// only on the strand.
 class reply_queues : public std::enable_shared_from_this<reply_queues> {
   public:
     /// What a call knows about its reply queue.
@@ -81,7 +86,8 @@ class reply_queues : public std::enable_shared_from_this<reply_queues> {
     void retry_later(const entry_ptr& queue, const failure& fault);
     void on_replies(const entry_ptr& queue, const failure& fault, const delivery& first);
     void remove(const entry_ptr& queue);
-    void forget(const entry_ptr& queue, const failure& /*ignored*/ = {});
+    void on_removed(const entry_ptr& queue, const failure& fault);
+    void forget(const entry_ptr& queue);
 
     std::shared_ptr<client_core> client_;
     std::string work_queue_;
