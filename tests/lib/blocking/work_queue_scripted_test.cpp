@@ -10,8 +10,11 @@ namespace {
 
 /// A work queue whose broker the test plays.
 struct played_work_queue {
-    explicit played_work_queue(const client_options& options = {}) : pair{{}, options} {
-        auto opening = aside([&] { return blocking::work_queue::open(*pair.near, "q"); });
+    explicit played_work_queue(const client_options& options = {},
+                               const work_queue_options& queue_options = {})
+        : pair{{}, options} {
+        auto opening =
+            aside([&] { return blocking::work_queue::open(*pair.near, "q", queue_options); });
         accept_check_and_publisher();
         tasks = opening.get();
     }
@@ -93,6 +96,49 @@ TEST_CASE_FIXTURE(played_work_queue, "a silent reply queue is replaced, and hold
     pair.far.send(old_channel, basic::consume_ok{"c"});
     reply(old_channel, first);
     CHECK(early.get().output() == "early");
+}
+
+TEST_CASE("an unanswered quorum reply queue keeps its name until it can be deleted") {
+    client_options options;
+    options.connect.protocol.request_timeout = 3s;
+    played_work_queue queue{options, {.reply_queue_type = queue_type::quorum}};
+    auto& broker = queue.pair.far;
+    const auto call = queue.tasks.start_call("");
+    const auto silent = broker.open_channel();
+    const std::string name{broker.expect<spec::queue::declare>()->queue};
+    queue.accept_close(silent);
+    const auto answering = broker.open_channel();
+    REQUIRE(broker.expect<spec::queue::declare>()->queue == name);
+    broker.send(answering, spec::queue::declare_ok{});
+    CHECK(broker.expect<spec::queue::delete_>()->queue == name);
+    queue.accept_reply_queue(broker.open_channel());
+    const auto task = queue.confirm();
+    CHECK(task.properties().reply_to != name);
+
+    broker.send(answering, spec::channel::close{404, "NOT_FOUND - failed due to timeout", 50, 40});
+    broker.expect<spec::channel::close_ok>();
+    broker.open_channel();
+    CHECK(broker.expect<spec::queue::delete_>()->queue == name);
+}
+
+TEST_CASE_FIXTURE(played_work_queue, "only a call with a finite timeout carries it") {
+    const auto next_timeout = [&] {
+        const auto task = confirm();
+        const auto header =
+            task.properties().headers.value_or(table_view{}).find("taskwire-call-timeout");
+        return header ? header->as_integer() : std::nullopt;
+    };
+    const auto usual = tasks.start_call("");
+    accept_reply_queue(pair.far.open_channel());
+    CHECK(next_timeout() == 30'000);
+    const table forwarded{{"taskwire-call-timeout", 1}};
+    const auto patient = tasks.start_call("", {.headers = forwarded, .timeout = 1h});
+    CHECK(next_timeout() == 3'600'000);
+    const auto endless =
+        tasks.start_call("", {.headers = forwarded, .timeout = std::chrono::milliseconds::max()});
+    CHECK_FALSE(next_timeout());
+    const auto submit = tasks.start_submit("");
+    CHECK_FALSE(next_timeout());
 }
 
 TEST_CASE_FIXTURE(played_work_queue, "a call fails at once if the broker allows no reply queue") {

@@ -4,15 +4,32 @@ import resource
 import signal
 import subprocess
 import sys
+import unittest.mock
 import uuid
 
 import pika
 
 import worker_support
+from frame_proxy import FrameProxy, frames_of
 from result_support import UPPER, ResultCase
 from worker_support import OwnBrokerCase, until
 
 FULL = {"x-max-length": 0, "x-overflow": "reject-publish"}
+CALL_TIMEOUT = "taskwire-call-timeout"
+
+
+class NoConfirmProxy(FrameProxy):
+    """Drops the broker's basic.ack frames once `drops_confirms` is set."""
+    drops_confirms = False
+
+    def pass_requests(self, client, broker):
+        for _, _, frame in frames_of(client):
+            broker.sendall(frame)
+
+    def pass_answers(self, broker, client):
+        for _, method_id, frame in frames_of(broker):
+            if not (self.drops_confirms and method_id == (60, 80)):
+                client.sendall(frame)
 
 
 class Faults(ResultCase):
@@ -41,6 +58,59 @@ class Faults(ResultCase):
         self.publish(b"fine", reply_to=replies)
         self.work("--reply", "--reply-timeout", "1s", "--exit-when-empty", self.queue, "cat", expect=1)
         self.assertEqual((self.bodies(replies), self.count(self.failed)), (["fine"], 15))
+
+    def test_twenty_abandoned_calls_run_and_hold_no_slot(self):
+        stuck, replies = self.other_queue(f"x.reply.{uuid.uuid4()}", **FULL), self.other_queue("replies")
+        self.publish(*[b"x"] * 20, reply_to=stuck, headers={CALL_TIMEOUT: 500})
+        self.publish(b"fine", reply_to=replies, headers={CALL_TIMEOUT: 1})
+        _, err = self.work("--reply", "--reply-timeout", "20s", "--exit-when-empty", self.queue, "tee", "-a",
+                           self.home / "ran")
+        self.assertEqual((self.home / "ran").read_text(), "x" * 20 + "fine")
+        self.assertEqual((self.bodies(replies), err.count("discarding")), (["fine"], 1))
+
+    def test_a_long_or_invalid_call_timeout_changes_nothing(self):
+        stuck = self.other_queue(f"x.reply.{uuid.uuid4()}", **FULL)
+        for timeout in (2**63 - 1, 0, -1, "1"):
+            self.publish(b"x", reply_to=stuck, headers={CALL_TIMEOUT: timeout})
+        self.work("--reply", "--reply-timeout", "1s", "--exit-when-empty", self.queue, "cat", expect=1)
+        self.assertEqual(self.count(self.failed), 4)
+
+    def test_a_call_timeout_stays_with_its_own_task(self):
+        self.start_producer("--wait-timeout", "1h", "a")
+        self.work("--once", "--retry", "none", self.queue, "false", expect=1)
+        self.taskwire("failed", self.queue, "retry", "all")
+        headers = self.take(self.queue)[1].headers
+        self.assertEqual(headers[CALL_TIMEOUT], 3_600_000)
+        self.publish(b"a", headers=headers)
+        self.work("--once", "--then", target := self.other_queue("next"), self.queue, "--shell",
+                  "env | grep -i call.timeout; cat")
+        _, chained, body = self.take(target)
+        self.assertEqual((body, chained.headers.get(CALL_TIMEOUT)), (b"a", None))
+        producer, _ = self.start_producer("--jsonl", stdin=subprocess.PIPE)
+        producer.stdin.write(b'{"body":"a","headers":{"%s":1}}\n' % CALL_TIMEOUT.encode())
+        self.until_count(1)
+        self.assertNotIn(CALL_TIMEOUT, self.take(self.queue)[1].headers)
+
+    def test_a_result_counts_although_its_confirm_has_timed_out(self):
+        proxy = NoConfirmProxy(self.broker)
+        self.addCleanup(proxy.stop)
+        with unittest.mock.patch.object(self, "broker", proxy.url):
+            producer, _ = self.start_producer("--confirm-timeout", "2s", "--rejects", self.home / "left",
+                                              stdin=subprocess.PIPE)
+        proxy.drops_confirms = True
+        producer.stdin.write(b"a\nb\n")
+        self.hear(producer, "(line 2): not confirmed within")
+        self.work("--reply", "--once", self.queue, "cat")
+        self.assertEqual(producer.stdout.read(1), b"a")
+        self.assertIn("1 task had no confirm in time", self.finish(producer, 75)[1])
+        self.assertEqual((self.home / "left").read_text(), "b\n")
+
+    def test_a_nack_from_an_exchange_warns_of_duplicates(self):
+        for each in (self.queue, self.other_queue("full", **FULL)):
+            self.channel.queue_bind(each, "amq.direct", self.queue)
+        _, err = self.taskwire("producer", "--exchange", "amq.direct", "--routing-key", self.queue, "a", expect=1)
+        self.assertIn("other queues may have the task", err)
+        self.until_count(1)
 
     def test_a_malformed_direct_reply_to_does_not_block_the_slot(self):
         """The first task fails or succeeds, depending on the broker's version."""

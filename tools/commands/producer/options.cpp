@@ -145,6 +145,8 @@ command_table table_of(producer_options& out, raw_options& raw) {
 
 void check_properties(const raw_options& raw, producer_options& out) {
     auto& properties = out.properties;
+    if (out.waits)
+        properties.call_timeout = out.wait_timeout;
     for (const std::string& each : raw.headers) {
         const std::size_t equals = each.find('=');
         if (equals == std::string::npos || equals == 0)

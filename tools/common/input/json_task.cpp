@@ -219,7 +219,7 @@ std::string json_task_reader::read_headers(const json_member& member) {
     for (const auto& [name, value] : member.fields) {
         if (name == cc_header || name == bcc_header)
             return "CC and BCC route a task to further queues; use --cc or --bcc";
-        if (!is_dropped_from_copies(name))
+        if (!is_dropped_from_copies(name) && name != call_timeout_header) // of another caller
             kept.append(name, value);
     }
     forget_attempts(kept);

@@ -190,6 +190,11 @@ std::optional<std::chrono::milliseconds> ready_since(const delivery& task) {
     return result.count() > 0 ? std::optional(result) : std::nullopt;
 }
 
+std::optional<std::chrono::milliseconds> call_timeout_of(const delivery& task) {
+    const auto timeout = time_in(task, call_timeout_header);
+    return timeout && timeout->count() > 0 ? timeout : std::nullopt;
+}
+
 std::optional<std::string_view> previous_error_of(const delivery& task) {
     const auto error = header_of(task, error_header);
     return error ? error->as_string() : std::nullopt;

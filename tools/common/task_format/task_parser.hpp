@@ -58,6 +58,9 @@ std::optional<std::chrono::milliseconds> end_of_wait(const delivery& task);
 /// *Units*: since 1970.
 std::optional<std::chrono::milliseconds> ready_since(const delivery& task);
 
+/// The longest time for which the task's caller waits for the reply; nothing if that is unknown.
+std::optional<std::chrono::milliseconds> call_timeout_of(const delivery& task);
+
 /// The error that a worker recorded for the previous attempt.
 std::optional<std::string_view> previous_error_of(const delivery& task);
 

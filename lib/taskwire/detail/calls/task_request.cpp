@@ -72,12 +72,17 @@ outgoing task_request::build(task_format::message_builder& builder, std::string_
         overrides.properties.type = type;
     if (!content_type.empty())
         overrides.properties.content_type = content_type;
-    if (!headers.empty())
-        overrides.properties.headers = headers.view();
+    table call_headers;
     if (operation == kind::call) {
+        call_headers = headers;
+        call_headers.erase(task_format::call_timeout_header); // of a task that is being forwarded
+        if (timeout && *timeout != std::chrono::milliseconds::max())
+            call_headers.append(task_format::call_timeout_header, std::int64_t{timeout->count()});
         overrides.properties.reply_to = reply_to;
         overrides.properties.correlation_id = correlation_id;
     }
+    if (const table& sent = operation == kind::call ? call_headers : headers; !sent.empty())
+        overrides.properties.headers = sent.view();
     const auto message =
         builder.build({.body = body, .overrides = &overrides}, std::chrono::system_clock::now());
     return {message.method, message.properties, offered_body{body}};

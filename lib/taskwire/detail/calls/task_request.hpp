@@ -21,7 +21,7 @@ struct task_request {
     /// Fails if the options are out of range, or contradict each other.
     failure check() const;
     std::chrono::milliseconds timeout_or(std::chrono::milliseconds fallback) const;
-    /// The last two arguments are used only for a call.
+    /// The last two arguments and `timeout` are used only for a call.
     outgoing build(task_format::message_builder& builder, std::string_view reply_to,
                    std::string_view correlation_id) const;
 

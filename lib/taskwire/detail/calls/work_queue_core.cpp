@@ -77,7 +77,8 @@ void work_queue_core::start(task_request request, operation_id operation, result
             failure_with(errc::window_full, "see work_queue_options::unconfirmed_bytes_max"), {});
     if (request.id.empty())
         request.id = uuids_.next();
-    const auto deadline = deadline_after(request.timeout_or(options_.timeout));
+    request.timeout = request.timeout_or(options_.timeout);
+    const auto deadline = deadline_after(*request.timeout);
     unsent_.insert(tasks_.add({std::move(request), deadline, operation, std::move(done)}));
     unconfirmed_bytes_ += size;
     tasks_.watch_deadlines(*this, &work_queue_core::expire);

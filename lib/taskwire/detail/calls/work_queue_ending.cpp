@@ -56,8 +56,7 @@ failure work_queue_core::explain_timeout(const pending_task& task) const {
     if (task.arrived == arrival::confirmed && task.reply_to && task.reply_to->was_unavailable)
         return failure_with(
             errc::call_timed_out,
-            "the node of its reply queue has been down; look for the task in the failed queue of " +
-                name);
+            "the node of its reply queue has been down, so the task may have run without a reply");
     if (task.arrived == arrival::confirmed)
         return failure_with(errc::call_timed_out, "raise the timeout, or check that " + name +
                                                       " has workers with --reply");

@@ -13,6 +13,10 @@ inline constexpr std::string_view task_header_prefix = "task-";
 
 /// Identifies a returned message to its publisher. It says nothing about the task.
 inline constexpr std::string_view sequence_header = "taskwire-sequence";
+/// The longest time for which the caller waits for the reply. It is a duration, so the clocks need
+/// not agree. It lacks the prefix, which would make a worker parse the task's state.
+/// *Units*: milliseconds.
+inline constexpr std::string_view call_timeout_header = "taskwire-call-timeout";
 inline constexpr std::string_view filename_header = "filename";
 /// RabbitMQ reads additional routing keys from these two.
 inline constexpr std::string_view cc_header = "CC";

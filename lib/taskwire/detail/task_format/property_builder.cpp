@@ -31,6 +31,8 @@ property_builder::property_builder(const task_properties& common) : common_(comm
         headers_.append(name, value);
     append_list(headers_, cc_header, common_.cc);
     append_list(headers_, bcc_header, common_.bcc);
+    if (common_.call_timeout)
+        headers_.append(call_timeout_header, std::int64_t{common_.call_timeout->count()});
     if (common_.ttl)
         expiration_ = std::to_string(common_.ttl->count());
     result_.delivery_mode = common_.transient ? delivery_mode_transient : delivery_mode_persistent;

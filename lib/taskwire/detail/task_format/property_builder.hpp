@@ -27,6 +27,7 @@ struct task_properties {
     std::optional<std::uint8_t> priority;
     std::optional<std::chrono::milliseconds> ttl;
     bool transient = false;
+    std::optional<std::chrono::milliseconds> call_timeout = {}; // see call_timeout_header
 };
 
 /// Builds each task's AMQP properties from the common ones.

@@ -7,15 +7,18 @@ namespace taskwire::tools::worker {
 namespace {
 
 constexpr std::size_t failing_queue_count_max = 1'000;
+constexpr std::chrono::minutes outage_gap_min{5};
 
 } // namespace
 
-bool failing_replies::needs_check(const std::string& queue, time_point now) const {
+bool failing_replies::needs_check(const std::string& queue, time_point now,
+                                  optional_timeout call_timeout) const {
     const auto found = queues_.find(queue);
     if (found == queues_.end() || found->second.state != queue_state::unchecked)
         return false;
     const auto waited = now - found->second.since;
-    return waited >= timeouts_.full && waited < timeouts_.unavailable;
+    return waited >= timeouts_.full && waited < timeouts_.unavailable &&
+           (!call_timeout || waited < *call_timeout);
 }
 
 void failing_replies::on_checked(const std::string& queue, bool is_available) {
@@ -23,12 +26,21 @@ void failing_replies::on_checked(const std::string& queue, bool is_available) {
         found->second.state = is_available ? queue_state::available : queue_state::unavailable;
 }
 
-bool failing_replies::on_refused(const std::string& queue, time_point now) {
+refused_reply failing_replies::on_refused(const std::string& queue, time_point now,
+                                          optional_timeout call_timeout) {
     if (queues_.size() == failing_queue_count_max && !queues_.contains(queue))
         queues_.clear();
-    const entry& failing = queues_.try_emplace(queue, entry{now}).first->second;
+    entry& failing = queues_.try_emplace(queue, entry{now}).first->second;
+    if (now >= failing.expires_at)
+        failing = entry{now};
+    const auto waited = now - failing.since;
+    const bool is_abandoned = call_timeout && waited >= *call_timeout;
+    failing.expires_at = is_abandoned ? now + outage_gap_min : time_point::max();
+    if (is_abandoned)
+        return refused_reply::discard;
     const bool is_full = failing.state == queue_state::available;
-    return now - failing.since < (is_full ? timeouts_.full : timeouts_.unavailable);
+    const auto timeout = is_full ? timeouts_.full : timeouts_.unavailable;
+    return waited < timeout ? refused_reply::retry : refused_reply::fail;
 }
 
 } // namespace taskwire::tools::worker

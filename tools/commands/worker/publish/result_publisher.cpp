@@ -74,7 +74,8 @@ asio::awaitable<publish_result> result_publisher::send_reply(const scheduling::r
                                        .delivery_mode = persistent_delivery,
                                        .correlation_id = request.correlation_id.value_or(id)};
     const std::string_view body = result.output ? result.output->bytes : std::string_view{};
-    if (failing_.needs_check(queue, clock::now()))
+    const auto call_timeout = call_timeout_of(task);
+    if (failing_.needs_check(queue, clock::now(), call_timeout))
         co_await check_availability(queue);
     publish_outcome outcome = co_await control_.publish(queue, properties, body);
     if (outcome.code() == errc::header_exceeds_frame_max) {
@@ -95,21 +96,30 @@ asio::awaitable<publish_result> result_publisher::send_reply(const scheduling::r
     const bool was_returned = outcome.what() == publish_outcome::kind::returned;
     if (!was_returned && outcome.what() != publish_outcome::kind::nacked)
         co_return judge(queue, outcome);
-    const publish_result found = co_await check_reply_queue(queue, was_returned);
+    const publish_result found = co_await check_reply_queue(queue, was_returned, call_timeout);
     co_return found;
 }
 
 /// Decides what happens to a reply that the broker has returned or nacked. The broker does that
-/// even if the queue's node is merely down, so the reply is discarded only if its queue is gone:
-/// then no caller is waiting. Direct reply-to has no queue to check.
-asio::awaitable<publish_result> result_publisher::check_reply_queue(std::string queue,
-                                                                    bool was_returned) {
+/// even if the queue's node is merely down, so the reply is discarded only if no caller is waiting:
+/// its queue is gone, or its call has timed out. Direct reply-to has no queue to check.
+asio::awaitable<publish_result>
+result_publisher::check_reply_queue(std::string queue, bool was_returned,
+                                    failing_replies::optional_timeout call_timeout) {
     if (was_returned && (missing_reply_queues_.contains(queue) || is_direct(queue)))
         co_return publish_result::confirmed;
     // Check the timeout before asking about the queue. RabbitMQ 4 answers slowly for the queue of a
     // stopped node, and not at all after a crash.
-    if (!failing_.on_refused(queue, clock::now()))
+    const refused_reply verdict = failing_.on_refused(queue, clock::now(), call_timeout);
+    if (verdict == refused_reply::fail)
         co_return publish_result::undeliverable;
+    if (verdict == refused_reply::discard) {
+        std::string text = fmt::format(
+            "'{}' still refuses replies; discarding those whose calls have timed out", queue);
+        if (text != warning_)
+            log_.warning(warning_ = std::move(text));
+        co_return publish_result::confirmed;
+    }
     if (!was_returned && is_reply_queue(queue)) {
         warn(queue, "its node may be down, or the queue may be full");
         co_return publish_result::failed;

@@ -51,7 +51,9 @@ class result_publisher {
 
     asio::awaitable<publish_result> send_reply(const scheduling::run_result& result,
                                                const delivery& task, const std::string& id);
-    asio::awaitable<publish_result> check_reply_queue(std::string queue, bool was_returned);
+    asio::awaitable<publish_result>
+    check_reply_queue(std::string queue, bool was_returned,
+                      failing_replies::optional_timeout call_timeout);
     asio::awaitable<void> check_availability(std::string queue);
     asio::awaitable<queue_counts> count_replies(std::string queue);
     asio::awaitable<publish_result> send_next_task(const scheduling::outgoing& message,
