@@ -305,8 +305,7 @@ void reply_queues::remove(const entry_ptr& queue) {
     queue->is_given_up = true;
     if (!queue->may_exist)
         return forget(queue);
-    // A quorum queue is costly, so its deletion waits until another one shows that a majority is
-    // up.
+    // A quorum queue is costly, so it is deleted as soon as another one proves a majority.
     const bool is_quorum = type_ == queue_type::quorum;
     if (is_quorum && is_ready())
         queue->unavailable_from = now() + silence_max;

@@ -22,9 +22,10 @@ namespace taskwire::detail {
 /// Without a majority of the nodes, the declaration of a quorum queue times out. The broker still
 /// records the queue when the majority is back, but does not start its replicas. So that
 /// declaration is repeated under the same name until it is answered, and then the queue is deleted
-/// and replaced. *Source*: RabbitMQ 4.3.5, rabbit_quorum_queue.erl, start_cluster/1. *Lifetimes*:
-/// the handlers are called until `stop`, and never inside a call of the owner. *Thread safety*:
-/// only on the strand.
+/// and replaced.
+/// *Source*: RabbitMQ 4.3.5, rabbit_quorum_queue.erl, start_cluster/1.
+/// *Lifetimes*: the handlers are called until `stop`, and never inside a call of the owner.
+/// *Thread safety*: only on the strand.
 class reply_queues : public std::enable_shared_from_this<reply_queues> {
   public:
     /// What a call knows about its reply queue.

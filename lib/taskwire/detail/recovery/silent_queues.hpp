@@ -17,8 +17,8 @@ namespace taskwire::detail {
 /// A request to a durable classic queue on a crashed node blocks its channel for 60 s. A slow
 /// broker looks the same, and there the queue may not exist yet. So a silent declaration is never
 /// skipped. It is repeated with no-wait, which creates a missing queue but does not contact an
-/// existing one. A silent consumer becomes *overdue*: recovery goes on, and its answer still
-/// counts. *Source*: RabbitMQ 4.3, rabbit_amqqueue.erl, with/4; rabbit_channel.erl, maybe_stat/2.
+/// existing one. A silent consumer becomes *overdue*: recovery goes on, and a late answer counts.
+/// *Source*: RabbitMQ 4.3, rabbit_amqqueue.erl, with/4; rabbit_channel.erl, maybe_stat/2.
 class silent_queues {
   public:
     using consumer_id = std::uint64_t;
