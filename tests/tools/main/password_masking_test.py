@@ -67,11 +67,8 @@ class PasswordMasking(unittest.TestCase):
                     f"amqps://{self.host}/?password=Zq1&heartbeat=5", f"amqp://ann:Zq1 Zq2@{self.host}"):
             self.assertIn(self.host, self.check("worker", "--log-format", "json", "q", "./" + url).stderr)
 
-    def test_without_a_scheme_or_like_a_port(self):
-        logins = [f"ann:{each}" for each in PASSWORDS]
-        logins += [":Zq1", "//ann:Zq1", "amqp:/ann:Zq1", "amqp:ann:Zq1", "ann@corp:Zq1@Zq2", "ann:12/Zq1",
-                   "amqp://ann:12/Zq1", "amqp://ann:12/Zq1/", f"ann:Zq1@{self.host},bob:Zq2"]
-        for url in [f"{each}@{self.host}" for each in logins] + [f"{self.host}/?password=Zq1"]:
+    def test_a_password_that_starts_like_a_port(self):
+        for url in (f"amqp://ann:12/Zq1@{self.host}", f"amqp://ann:12/Zq1/@{self.host}"):
             for words in (["--timeout", url], ["--timeout=" + url], ["-j" + url], ["--retry", url]):
                 self.check("worker", *words, "q", "true")
             self.check("worker", "q", TASKWIRE_TIMEOUT=url)
@@ -86,7 +83,7 @@ class PasswordMasking(unittest.TestCase):
         self.assertIn("'guest'", self.check("status", "--url", url, "--within", "guest", "q").stderr)
         self.assertIn(f"'amqp://guest:***@{self.host}'", self.check("status", "--within", url, "q").stderr)
         for text in (f"http://{self.host}/@ann", f"amqp://ann@{self.host}", "amqp://localhost:5672/a@b",
-                     "unix:/run/worker@1", "ann@localhost:80"):
+                     "unix:/run/worker@1", "mailto:bob@example.org", "img:1@sha256:abcd"):
             self.assertIn(text, self.check("status", "--within", text, "q").stderr)
         body = "see " + self.urls[0]
         self.assertEqual(self.check("producer", "--dry-run", "q", body).stdout, body + "\n")

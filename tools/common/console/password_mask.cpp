@@ -32,27 +32,6 @@ void remember_login_password(std::string_view url, bool is_http) {
         password);
 }
 
-/// Finds USER:PASSWORD@HOST in a word without a scheme, which may be a list of them.
-void remember_bare_logins(std::string_view word) {
-    constexpr std::size_t password_size_max = 4096; // a word can be a task's whole body
-    const bool is_short_option = word.starts_with('-') && !word.starts_with("--");
-    const std::size_t last_at = word.rfind('@');
-    word = word.substr(0, last_at == std::string_view::npos ? 0 : last_at);
-    for (std::size_t colon = word.find(':'); colon != std::string_view::npos;
-         colon = word.find(':')) {
-        std::string_view user = word.substr(0, colon);
-        user.remove_prefix(user.find_last_of("=,/") + 1);
-        word.remove_prefix(colon + 1);
-        if (word.starts_with('/') || user.ends_with('"'))
-            continue; // a path, as in unix:/run/worker@1, or JSON
-        user.remove_prefix(user.find_last_of("'\"") + 1);
-        if (is_short_option) // it is unknown where the option's value starts
-            user = {};
-        passwords_by_prefix[std::string(user) + ':'].emplace(word.substr(0, password_size_max));
-        word.remove_prefix(std::min(word.find('@'), word.size()));
-    }
-}
-
 /// The parameter `password` is the passphrase of a private key.
 void remember_key_passphrase(std::string_view url) {
     const std::string prefix = "password=";
@@ -83,13 +62,6 @@ std::size_t shown_password_size(std::string_view text, std::string_view password
 void remember_passwords(std::string_view text) {
     constexpr std::string_view scheme_end = "://";
     const std::scoped_lock lock(passwords_mutex);
-    for (std::string_view rest = text; !rest.empty();) {
-        std::string_view word = rest.substr(0, rest.find_first_of(" \t\r\n"));
-        rest.remove_prefix(std::min(word.size() + 1, rest.size()));
-        word = word.substr(0, word.find(scheme_end));
-        remember_bare_logins(word);
-        remember_key_passphrase(word.substr(std::min(word.find('?'), word.size())));
-    }
     for (std::size_t position = text.find(scheme_end); position != std::string_view::npos;) {
         const std::string_view before = text.substr(0, position);
         text.remove_prefix(position + scheme_end.size());

@@ -9,7 +9,7 @@
 namespace taskwire::tools {
 
 /// Remembers the password of each URL in `text`, which is an argument, a variable or a file of
-/// settings. The URLs need not be valid, and may lack their scheme.
+/// settings. The URLs need not be valid.
 void remember_passwords(std::string_view text);
 
 /// Replaces each remembered password with ***, also if the message has cut or escaped it. Only a

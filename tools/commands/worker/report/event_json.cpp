@@ -113,9 +113,7 @@ std::string event_json(const scheduling::task_event& what, const event_line& lin
     return log_record(level, name_of(what.kind))
         .text("task", what.task_id)
         .number("attempt", what.attempt, what.attempt > 0)
-        // Programs read this field, and a real name can look like a URL without a scheme.
-        .text("queue", queue.find("://") == std::string_view::npos ? std::string(queue)
-                                                                   : mask_passwords(queue))
+        .text("queue", mask_passwords(queue))
         .number("exit", what.exit_status.value_or(0), what.exit_status.has_value())
         .text(is_printed ? "message" : "error",
               is_printed ? what.error : mask_passwords(what.error))
