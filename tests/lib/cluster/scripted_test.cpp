@@ -171,7 +171,11 @@ TEST_CASE_FIXTURE(node_and_client, "a consumer that stays silent beyond the requ
     options.connect.protocol.request_timeout = 5s;
     bool is_retried = true;
     SUBCASE("is retried when its channel is free") {}
-    SUBCASE("ends after retry_refused_for") {
+    SUBCASE("also after retry_refused_for") {
+        options.connect.protocol.request_timeout = 12s;
+        options.recovery.retry_refused_for = 9s;
+    }
+    SUBCASE("ends after twice that time") {
         options.recovery.retry_refused_for = 1ms;
         is_retried = false;
     }
@@ -189,6 +193,8 @@ TEST_CASE_FIXTURE(node_and_client, "a consumer that stays silent beyond the requ
     const auto report = await<completed>();
     CHECK(report.consumers == (is_retried ? 1 : 0));
     CHECK(report.failures.size() == (is_retried ? 0 : 1));
+    if (!is_retried)
+        CHECK_THROWS_WITH(take(consumers[0].next(use_future)), doctest::Contains("queue 'dead'"));
     CHECK(node.connection_count == 2);
 }
 

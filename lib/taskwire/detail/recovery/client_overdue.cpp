@@ -5,6 +5,23 @@
 #include <taskwire/detail/session/session.hpp>
 
 namespace taskwire::detail {
+namespace {
+
+/// A silent queue gets twice the time of one that refuses: its node has crashed, and the machine
+/// may have to reboot.
+bool may_await_silent_queue(const proto::recovery_action::replay& replay,
+                            const proto::recovery_options& options, time_point lost_at) {
+    const auto outage = std::chrono::floor<std::chrono::milliseconds>(now() - lost_at);
+    return !replay.is_last || outage / 2 < options.retry_refused_for;
+}
+
+failure silence_failure(const std::string& queue) {
+    return failure_with(errc::request_timed_out,
+                        "the node of queue '" + queue +
+                            "' may be down; raise recovery.retry_refused_for to wait longer");
+}
+
+} // namespace
 
 /// Precedes the start of a restored consumer.
 void client_core::watch_consumer(member_id id, channel_core& channel) {
@@ -44,8 +61,12 @@ void client_core::on_overdue_answer(member_id id, const std::shared_ptr<channel_
                                     const failure& fault) {
     const bool may_pass =
         proto::may_pass_when_restoring(reason_of(fault)) || fault.code == reply_code::not_found;
-    if (consumers_.contains(id) && (was_no_stream(id, fault) || (may_pass && !replay_.is_last)))
+    const bool may_wait = may_await_silent_queue(replay_, options_.recovery, lost_at_);
+    const auto found = consumers_.find(id);
+    if (found != consumers_.end() && (was_no_stream(id, fault) || (may_pass && may_wait)))
         retry_later(id, reason_of(fault));
+    else if (found != consumers_.end() && fault.code == errc::request_timed_out)
+        on_consumer_started(id, channel, silence_failure(found->second.core->queue_name()), true);
     else
         on_consumer_started(id, channel, fault, true);
     if (silent_.overdue().empty())
@@ -55,7 +76,7 @@ void client_core::on_overdue_answer(member_id id, const std::shared_ptr<channel_
 /// A channel whose request has timed out keeps its number until the broker answers. Its consumer
 /// waits for that, or it would use up the channels of others.
 bool client_core::is_channel_blocked(member_id id) const {
-    return !replay_.is_last &&
+    return may_await_silent_queue(replay_, options_.recovery, lost_at_) &&
            session_->machine().reason_of(silent_.last_channel(id)).code == errc::request_timed_out;
 }
 
