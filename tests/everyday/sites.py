@@ -69,7 +69,7 @@ NODE_LOSS = (
     r"^cannot (move a task|publish a result) to .*; trying again",
     r"^the reply queue .* is unavailable; (trying again|its tasks keep their slots)",
     r"^cannot check --shared-jobs: ",
-    r"^queue .* has no responsive leader",
+    r"^queue .* (has no responsive leader|does not answer; its node may be down)",
     r"^queue .* refused a message, .*; trying again",
     r"INTERNAL_ERROR - Cannot get a message .*: noproc; trying again",
     r"^cannot read the broker's clock",

@@ -55,6 +55,8 @@ void worker::on_event(const scheduling::task_event& what) {
 
 void worker::on_taken_back(std::size_t queue, const error& why, const std::string& task_id) {
     lifecycle_.on_taken_back(clock::now());
+    if (why.code() == errc::request_timed_out && task_id.empty())
+        return say_.detail("the queue answers again");
     advice what = advise(why, queues_[queue].context);
     if (why.code() == errc::consumer_cancelled) {
         if (task_id.empty())

@@ -16,6 +16,9 @@ namespace taskwire::tools {
 namespace {
 
 constexpr std::chrono::seconds queue_pause{1};
+/// Precedes the queue's name in a report of the client's recovery. In `away_since_`, it marks a
+/// queue for which the client waits by itself.
+constexpr std::string_view consumer_prefix = "basic.consume ";
 
 /// In one clause, which does not repeat that the connection is lost.
 std::string explain_outage(const close_reason& why, const advice_context& context) {
@@ -51,6 +54,8 @@ void connection_watch::on_ended() {
 
 void connection_watch::on(const client_event::lost& event) {
     ++loss_count_;
+    std::erase_if(away_since_,
+                  [](const auto& each) { return each.first.starts_with(consumer_prefix); });
     advice_context lost_host = context_; // the others have not been tried yet
     lost_host.hosts = event.why.endpoint;
     refusal_ = explain_outage(event.why, lost_host);
@@ -88,6 +93,11 @@ void connection_watch::on(const client_event::recovered& event) {
     for (const auto* refused : {&event.failures, &event.refused_for_now})
         for (const auto& each : *refused)
             say_.detail(fmt::format("{}: {}", each.what, describe(each.why)));
+    for (const auto& each : event.refused_for_now)
+        if (each.what.starts_with(consumer_prefix) && each.why.code == errc::request_timed_out &&
+            away_since_.emplace(each.what, std::chrono::steady_clock::now()).second)
+            say_.warning(fmt::format("queue '{}' does not answer; its node may be down",
+                                     each.what.substr(consumer_prefix.size())));
     is_binding_given_up_ = false;
     binding_problem_ = explain_bindings(event.refused_for_now);
     if (!binding_problem_.empty())
@@ -98,6 +108,12 @@ void connection_watch::on(const client_event::recovered& event) {
 }
 
 void connection_watch::on(const client_event::completed& event) {
+    std::erase_if(away_since_, [&](const auto& each) {
+        const bool is_consumer = each.first.starts_with(consumer_prefix);
+        if (is_consumer && event.failures.empty() && event.consumers > 0)
+            say_.info(fmt::format("queue '{}' is back", each.first.substr(consumer_prefix.size())));
+        return is_consumer;
+    });
     for (const auto& each : event.failures)
         say_.detail(fmt::format("{}: {}", each.what, describe(each.why)));
     if (const std::string problem = explain_bindings(event.failures); !problem.empty())

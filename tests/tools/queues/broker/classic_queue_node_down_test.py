@@ -3,6 +3,7 @@
 on one node only."""
 import os
 import signal
+import unittest.mock
 
 import pika
 
@@ -106,6 +107,19 @@ class NodeDown(HomeCase):
         self.says_it_waits(process)
         _, err = self.finish(process, expect=69)
         self.assertIn(f"the node of queue '{self.queue}' is down", err)
+
+    def test_a_worker_that_fails_over_reports_its_silent_queue(self):
+        if self.version < (4, 3):
+            self.skipTest("the queue may refuse instead")
+        with unittest.mock.patch.object(self, "broker", f"{self.home.url},{self.broker}"):
+            worker = self.start(self.queue, "cat", bufsize=0)
+        self.await_consumer()
+        self.home.do("kill")
+        try:
+            self.hear(worker, f"queue '{self.queue}' does not answer")
+        finally:
+            self.home.do("resume")
+        self.hear(worker, f"queue '{self.queue}' is back")
 
     def test_a_result_that_met_an_election_reaches_the_new_leader(self):
         if self.version >= (4, 0):
