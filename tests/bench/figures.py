@@ -35,6 +35,7 @@ METRICS = {"messages_per_s": "Messages per second",
 COUNTS = {"quorum": {1: 400, 16: 4_000, 256: 15_000},
           "classic": {1: 1_500, 16: 6_000, 256: 12_000},
           "sink": {1: 4_000, 4: 12_000, 256: 60_000}}
+COUNT_MIN = 8 * handlers.STEP
 CORES = [str(core) for core in sorted(os.sched_getaffinity(0))]
 
 
@@ -154,7 +155,7 @@ def main() -> None:
         with open_target(options.build, name) as target:
             for mode in options.modes:
                 for in_flight, count in COUNTS[name].items():
-                    task = measuring.Task(mode, int(count * options.scale), window=in_flight)
+                    task = measuring.Task(mode, max(int(count * options.scale), COUNT_MIN), window=in_flight)
                     results[f"{name}, {mode} {in_flight}"] = run_rounds(target, task, options)
     print_tables(results, options)
 

@@ -6,7 +6,11 @@
 FOLDER holds the built programs of this folder (build/tests-optimised/tests/bench). The peers are Debian's
 and npm's; one that is missing is skipped, and it is said what to install. In each round every
 client runs once, so that what the machine does meanwhile hits all alike: read the ratios. The
-client has one core, the sink or RabbitMQ another. README.md tells what the workloads are.
+client has one core, the sink or RabbitMQ another.
+
+Messages are persistent, in a new durable classic queue, and each delivery is acknowledged by itself.
+The clock starts when channels and consumers are open. A paced sink sleeps 50 µs per wake-up, like a
+broker behind a network card. Node.js needs the default number of messages to compile its code.
 """
 
 import argparse
