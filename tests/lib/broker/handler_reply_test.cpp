@@ -44,7 +44,7 @@ TEST_SUITE("handler") {
     }
 
     TEST_CASE("a small reply that closes the channel fails its own call, too") {
-        lasting_queue requests;
+        const lasting_queue requests;
         service server;
         server.consume(requests.queue).run(reply_as_asked, {}, use_future);
         const auto calls = take(rpc_client::open(requests.near, {}, use_future));

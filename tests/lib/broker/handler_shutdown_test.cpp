@@ -44,7 +44,7 @@ TEST_SUITE("handler") {
     }
 
     TEST_CASE("a drain during an outage is no error") {
-        lasting_queue tasks;
+        const lasting_queue tasks;
         service worker{slow()};
         const auto subscriber = worker.consume(tasks.queue);
         auto running = subscriber.run(reply_fine, {}, use_future);
@@ -54,7 +54,7 @@ TEST_SUITE("handler") {
     }
 
     TEST_CASE("a loss during close is no error") {
-        lasting_queue tasks;
+        const lasting_queue tasks;
         service worker{slow()};
         const auto subscriber = worker.consume(tasks.queue);
         auto running = subscriber.run(reply_fine, {}, use_future);

@@ -223,22 +223,23 @@ TEST_CASE_FIXTURE(node_and_client, "a new consumer waits for the replica of its 
     open();
     node.refusals["basic.consume"] = no_replica;
     auto opening = program.open_consumer("s", {}, use_future);
+    const auto finish = [&] { node.serve(std::move(opening)); };
     node.serve_until([&] { return node.received["basic.consume"] == 1; });
     SUBCASE("until it runs") {
         node.refusals.clear();
-        CHECK_NOTHROW(node.serve(std::move(opening)));
+        CHECK_NOTHROW(finish());
     }
     SUBCASE("through a loss") {
         node.refusals.clear();
         lose();
-        CHECK_NOTHROW(node.serve(std::move(opening)));
+        CHECK_NOTHROW(finish());
     }
     SUBCASE("but not for ever") {
-        CHECK_THROWS_WITH(node.serve(std::move(opening)), doctest::Contains("running replica"));
+        CHECK_THROWS_WITH(finish(), doctest::Contains("running replica"));
     }
     SUBCASE("and for nothing else") {
         node.refusals["basic.consume"] = {406, "PRECONDITION_FAILED - invalid arg", 60, 20};
-        CHECK_THROWS_WITH(node.serve(std::move(opening)), doctest::Contains("invalid arg"));
+        CHECK_THROWS_WITH(finish(), doctest::Contains("invalid arg"));
         CHECK(node.received["basic.consume"] == 2);
     }
 }

@@ -21,7 +21,6 @@ from scripted_broker import PUBLISH
 from worker_support import PATIENCE_S, until
 
 
-
 class CancelCase(AdminCase):
     rungs_ms = (1000, 10000, 60000, 3600000)
 
