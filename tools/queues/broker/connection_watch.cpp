@@ -16,9 +16,6 @@ namespace taskwire::tools {
 namespace {
 
 constexpr std::chrono::seconds queue_pause{1};
-/// Precedes the queue's name in a report of the client's recovery. In `away_since_`, it marks a
-/// queue for which the client waits by itself.
-constexpr std::string_view consumer_prefix = "basic.consume ";
 
 /// In one clause, which does not repeat that the connection is lost.
 std::string explain_outage(const close_reason& why, const advice_context& context) {
@@ -54,14 +51,13 @@ void connection_watch::on_ended() {
 
 void connection_watch::on(const client_event::lost& event) {
     ++loss_count_;
-    std::erase_if(away_since_,
-                  [](const auto& each) { return each.first.starts_with(consumer_prefix); });
+    silent_queues_.clear();
     advice_context lost_host = context_; // the others have not been tried yet
     lost_host.hosts = event.why.endpoint;
     refusal_ = explain_outage(event.why, lost_host);
     is_connected_ = false;
     // A queue that does not answer may cost the connection: that is one trouble.
-    is_told_ = is_told_ || is_quiet_ || !away_since_.empty();
+    is_told_ = is_told_ || is_quiet_ || has_unavailable_queue();
     if (!std::exchange(is_told_, true))
         say_.warning(fmt::format("connection lost: {}; trying again{}", refusal_, for_how_long()));
 }
@@ -85,7 +81,7 @@ void connection_watch::on(const client_event::recovered& event) {
     is_told_ = false;
     changed_.now();
     const std::string news = fmt::format("reconnected after {}", format_duration(event.outage));
-    if (is_quiet_ || !away_since_.empty())
+    if (is_quiet_ || has_unavailable_queue())
         say_.detail(news);
     else
         say_.info(news);
@@ -94,10 +90,7 @@ void connection_watch::on(const client_event::recovered& event) {
         for (const auto& each : *refused)
             say_.detail(fmt::format("{}: {}", each.what, describe(each.why)));
     for (const auto& each : event.refused_for_now)
-        if (each.what.starts_with(consumer_prefix) && each.why.code == errc::request_timed_out &&
-            away_since_.emplace(each.what, std::chrono::steady_clock::now()).second)
-            say_.warning(fmt::format("queue '{}' does not answer; its node may be down",
-                                     each.what.substr(consumer_prefix.size())));
+        report_if_silent(each);
     is_binding_given_up_ = false;
     binding_problem_ = explain_bindings(event.refused_for_now);
     if (!binding_problem_.empty())
@@ -108,18 +101,25 @@ void connection_watch::on(const client_event::recovered& event) {
 }
 
 void connection_watch::on(const client_event::completed& event) {
-    std::erase_if(away_since_, [&](const auto& each) {
-        const bool is_consumer = each.first.starts_with(consumer_prefix);
-        if (is_consumer && event.failures.empty() && event.consumers > 0)
-            say_.info(fmt::format("queue '{}' is back", each.first.substr(consumer_prefix.size())));
-        return is_consumer;
-    });
+    if (event.failures.empty() && event.consumers > 0)
+        for (const std::string& queue : silent_queues_)
+            say_.info(fmt::format("queue '{}' is back", queue));
+    silent_queues_.clear();
     for (const auto& each : event.failures)
         say_.detail(fmt::format("{}: {}", each.what, describe(each.why)));
     if (const std::string problem = explain_bindings(event.failures); !problem.empty())
         give_up_binding(problem);
     if (!is_binding_given_up_ && !std::exchange(binding_problem_, {}).empty())
         say_.info("--bind is restored");
+}
+
+void connection_watch::report_if_silent(const client_event::recovered::failure& refusal) {
+    constexpr std::string_view prefix = "basic.consume ";
+    if (!refusal.what.starts_with(prefix) || refusal.why.code != errc::request_timed_out)
+        return;
+    const std::string queue = refusal.what.substr(prefix.size());
+    if (silent_queues_.insert(queue).second)
+        say_.warning(fmt::format("queue '{}' does not answer; its node may be down", queue));
 }
 
 /// Explains the first refusal of a binding; "" if there is none. A queue that is unavailable keeps

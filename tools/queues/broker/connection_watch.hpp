@@ -13,6 +13,7 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
 
@@ -40,7 +41,7 @@ class connection_watch {
 
     bool is_connected() const { return is_connected_; }
     /// True while the broker or a queue is known to be unavailable.
-    bool is_in_outage() const { return is_told_ || !away_since_.empty(); }
+    bool is_in_outage() const { return is_told_ || has_unavailable_queue(); }
 
     /// Why a binding of --bind is missing since the last reconnect; "" if none is.
     const std::string& binding_problem() const { return binding_problem_; }
@@ -68,9 +69,11 @@ class connection_watch {
     void on(const client_event::waiting& event);
     void on(const client_event::recovered& event);
     void on(const client_event::completed& event);
+    void report_if_silent(const client_event::recovered::failure& refusal);
     std::string explain_bindings(std::span<const client_event::recovered::failure> refusals) const;
     void give_up_binding(const std::string& problem);
     std::string for_how_long() const;
+    bool has_unavailable_queue() const { return !away_since_.empty() || !silent_queues_.empty(); }
 
     strand strand_;
     reporter& say_;
@@ -86,6 +89,8 @@ class connection_watch {
     bool is_quiet_ = false;
     bool is_told_ = false;                                                    // the present outage
     std::map<std::string, std::chrono::steady_clock::time_point> away_since_; // by queue
+    /// The client waits for these queues by itself, to restore their consumers.
+    std::set<std::string> silent_queues_;
 };
 
 } // namespace taskwire::tools
