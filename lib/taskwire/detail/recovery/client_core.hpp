@@ -162,8 +162,8 @@ class client_core : public std::enable_shared_from_this<client_core> {
     void restored_one();
     void bind_publisher(member_id which, bool is_restored);
     void bind_consumer(member_id which, bool is_restored);
-    void on_consumer_started(member_id which, const std::shared_ptr<channel_core>& on,
-                             const failure& what, bool is_reported);
+    void on_consumer_started(member_id id, const std::shared_ptr<channel_core>& channel,
+                             const failure& fault, bool is_reported);
     void on_consumer_answer(member_id id, const std::shared_ptr<channel_core>& channel,
                             const failure& fault, bool is_restored);
     bool put_off(member_id which, const failure& what);

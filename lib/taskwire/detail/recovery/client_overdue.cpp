@@ -7,14 +7,6 @@
 namespace taskwire::detail {
 namespace {
 
-/// A silent queue gets twice the time of one that refuses: its node has crashed, and the machine
-/// may have to reboot.
-bool may_await_silent_queue(const proto::recovery_action::replay& replay,
-                            const proto::recovery_options& options, time_point lost_at) {
-    const auto outage = std::chrono::floor<std::chrono::milliseconds>(now() - lost_at);
-    return !replay.is_last || outage / 2 < options.retry_refused_for;
-}
-
 failure silence_failure(const std::string& queue) {
     return failure_with(errc::request_timed_out,
                         "the node of queue '" + queue +
@@ -61,7 +53,7 @@ void client_core::on_overdue_answer(member_id id, const std::shared_ptr<channel_
                                     const failure& fault) {
     const bool may_pass =
         proto::may_pass_when_restoring(reason_of(fault)) || fault.code == reply_code::not_found;
-    const bool may_wait = may_await_silent_queue(replay_, options_.recovery, lost_at_);
+    const bool may_wait = silent_queues::may_wait(replay_, options_.recovery, now() - lost_at_);
     const auto found = consumers_.find(id);
     if (found != consumers_.end() && (was_no_stream(id, fault) || (may_pass && may_wait)))
         retry_later(id, reason_of(fault));
@@ -76,7 +68,7 @@ void client_core::on_overdue_answer(member_id id, const std::shared_ptr<channel_
 /// A channel whose request has timed out keeps its number until the broker answers. Its consumer
 /// waits for that, or it would use up the channels of others.
 bool client_core::is_channel_blocked(member_id id) const {
-    return may_await_silent_queue(replay_, options_.recovery, lost_at_) &&
+    return silent_queues::may_wait(replay_, options_.recovery, now() - lost_at_) &&
            session_->machine().reason_of(silent_.last_channel(id)).code == errc::request_timed_out;
 }
 

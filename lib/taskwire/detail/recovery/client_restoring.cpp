@@ -227,25 +227,25 @@ void client_core::on_consumer_answer(member_id id, const std::shared_ptr<channel
     restored_one();
 }
 
-void client_core::on_consumer_started(member_id which, const std::shared_ptr<channel_core>& on,
-                                      const failure& what, bool is_reported) {
-    const auto found = consumers_.find(which);
-    if (on && (what || found == consumers_.end()))
-        on->release();
+void client_core::on_consumer_started(member_id id, const std::shared_ptr<channel_core>& channel,
+                                      const failure& fault, bool is_reported) {
+    const auto found = consumers_.find(id);
+    if (channel && (fault || found == consumers_.end()))
+        channel->release();
     if (found == consumers_.end())
         return;
     const auto core = found->second.core;
     auto opened = std::move(found->second.opened);
-    if (is_reported && what) {
-        report_.failures.push_back({"basic.consume " + core->queue_name(), reason_of(what)});
+    if (is_reported && fault) {
+        report_.failures.push_back({"basic.consume " + core->queue_name(), reason_of(fault)});
     } else if (is_reported) {
         ++report_.consumers;
         topology_.consumer_restored(core->queue_name());
     }
-    if (what)
-        core->end(what);
+    if (fault)
+        core->end(fault);
     if (opened)
-        opened(what, what ? nullptr : core);
+        opened(fault, fault ? nullptr : core);
 }
 
 /// What the broker refuses for a while costs no consumer that was there before. Nor does a recorded

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include <taskwire/proto/event.hpp>
+#include <taskwire/proto/recovery.hpp>
 #include <taskwire/spec.gen.hpp>
 
 namespace taskwire::detail {
@@ -34,6 +35,14 @@ class silent_queues {
                 !method->queue.empty() &&
                 method->arguments.get<std::string_view>("x-queue-type").value_or("classic") ==
                     "classic");
+    }
+
+    /// A silent queue gets twice the time of one that refuses: its node has crashed, and the
+    /// machine may have to reboot.
+    static bool may_wait(const proto::recovery_action::replay& replay,
+                         const proto::recovery_options& options, duration outage) {
+        return !replay.is_last || std::chrono::floor<std::chrono::milliseconds>(outage) / 2 <
+                                      options.retry_refused_for;
     }
 
     /// The connection is lost. If it was not restored, the next one avoids its silent declaration.
