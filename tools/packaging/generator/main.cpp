@@ -55,7 +55,9 @@ int save_all(const invocation& /*call*/) {
     }
     save_completions(whole);
     save("packaging/share/man/man1/taskwire.1", man_page(whole.own, whole.subcommands));
-    std::string defaults = fmt::format("# Defaults\n\n{}\n", origin);
+    std::string defaults = fmt::format("# Defaults\n\n{}\n\n", origin);
+    defaults += "Some defaults depend on other options, as `--help` explains. For example, the "
+                "worker's `--prefetch` is 100 only without a command.\n";
     for (const command_table& table : whole.subcommands) {
         save("packaging/share/man/man1/" + page_name(table) + ".1",
              man_page(table, whole.subcommands));

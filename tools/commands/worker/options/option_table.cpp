@@ -92,7 +92,7 @@ option_group task_options(worker_options& out, raw_options& raw) {
           "processes that it leaves behind may take to finish."},
          {"--ack-deadline", takes::time(out.ack_deadline), "The broker's consumer_timeout",
           "Set it if your broker uses another value. RabbitMQ 4.3 needs it only for some tasks "
-          "of a worker with several queues, --batch or a shared limit."},
+          "of a worker with several queues, --poll, --batch or a shared limit."},
          {"--lease", takes::time(out.lease_time),
           "Lease time for tasks that outlast --ack-deadline",
           "Such a task is held in a queue of its own. If its worker dies, the task is redelivered "
@@ -124,7 +124,8 @@ option_group retry_options(worker_options& out, raw_options& raw) {
               "A task is retried once after each delay. A * after the last delay repeats it, as in "
               "1m,1h*. none disables retries."},
              {"--max-attempts", takes::number(rules.attempt_count_max),
-              "Give up on a task after N attempts", "This applies regardless of --retry."},
+              "Give up on a task after N attempts",
+              "If --retry allows fewer attempts, that limit applies."},
              {"--jitter",
               takes::parsed("PERCENT", rules.jitter_percent, parse_percent,
                             fmt::format("{}%", rules.jitter_percent)),

@@ -112,7 +112,8 @@ option_group result_options(worker_options& out) {
                         spell_duration(out.reply_timeout.unavailable)),
           "How long tasks wait for an unavailable reply queue",
           "They keep their slots meanwhile, and then go to the failed queue. TIME also applies to "
-          "a full reply queue, for which the default is 1m."},
+          "a full reply queue, for which the default is 1m. If the caller's timeout passes first, "
+          "the reply is discarded and the task is done."},
          {"--then", takes::text("QUEUE", out.next_queue),
           "Publish each line of stdout as a task to QUEUE",
           "This happens only if the command succeeds, and before its task is acknowledged."},
