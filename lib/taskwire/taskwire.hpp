@@ -1,7 +1,7 @@
 #pragma once
 
-/// All of the client except <taskwire/work_queue.hpp>, and the parts of Asio that start a program
-/// with it.
+/// All of the client except <taskwire/work_queue.hpp> and <taskwire/testing.hpp>, and the parts of
+/// Asio that start a program with it.
 
 #include <asio/co_spawn.hpp>
 #include <asio/detached.hpp>
