@@ -65,6 +65,7 @@ struct client::state : detail::blocking_owner, std::enable_shared_from_this<stat
         const auto closing = std::exchange(held, {}).core();
         if (!is_open)
             return;
+        closing->limit_commit_wait(detail::deadline_after(context->call_timeout / 2));
         const shared_loop::wait waiting{context->loop};
         closing->wait_closed(0,
                              [ticket = waiting.get_ticket()](const failure&) { ticket.redeem(); });

@@ -113,6 +113,21 @@ TEST_CASE("without a consumer to cancel, a close awaits proof of the commit") {
     talk.expect(channel_bye).replay_once();
 }
 
+TEST_CASE("the connection's limit applies to a wait that begins later") {
+    using namespace std::chrono_literals;
+    acknowledged_after_cancel()
+        .client([](world& state) {
+            state.machine.limit_commit_wait({}, state.now + 100ms);
+            state.close_channel(one);
+        })
+        .expect(queue_check)
+        .event("failed 1.1 #3...")
+        .pass(99ms)
+        .pass(1ms)
+        .expect(channel_bye)
+        .replay_once();
+}
+
 TEST_CASE("a close does not wait for old settlements, or for a classic queue") {
     auto talk = acknowledged_after_cancel();
     SUBCASE("old") {

@@ -136,7 +136,8 @@ class connection {
     /// Like `close`, it first lets a quorum queue commit the settlements: see `commit_wait`.
     void close_channel(channel_id where, time_point now);
     void close(time_point now);
-    /// Shortens the wait of a close that has begun; with the channel `{}`, all such waits.
+    /// Shortens the wait of a close that has begun. With the channel `{}`, it limits all
+    /// such waits, including later ones.
     void limit_commit_wait(channel_id where, time_point deadline);
 
     // out
@@ -357,6 +358,7 @@ class connection {
     ring<channel_id> dying_;
     std::vector<std::uint16_t> flushing_; ///< channels whose close-ok our connection.close awaits
     std::map<std::uint16_t, commit_wait> commit_waits_; ///< by channel number
+    time_point commit_wait_limit_ = never;
     std::vector<channel_id> active_channels_; ///< their `active_at` is set when all is written
     settlement settling_;
     ack_source marked_ack_; ///< of the basic.ack that ends at the output's mark

@@ -83,6 +83,7 @@ bool connection::begin_commit_wait(channel& where) {
         return false;
     const auto latest = now + std::min(commit_wait::commit_time, options_.close_timeout / 2);
     commit_wait wait{where.pending.queue(), now, std::min(where.quiet_at(now), latest)};
+    wait.limit(commit_wait_limit_);
     if (where.awaits(spec::queue::declare::id))
         wait.skip_answer();
     commit_waits_.emplace(where.id.number, std::move(wait));
@@ -91,6 +92,8 @@ bool connection::begin_commit_wait(channel& where) {
 }
 
 void connection::limit_commit_wait(channel_id where, time_point deadline) {
+    if (where == root_.id)
+        commit_wait_limit_ = std::min(commit_wait_limit_, deadline);
     for (auto& [number, wait] : commit_waits_)
         if (where == root_.id || (where.number == number && channels_.find(where) != nullptr))
             wait.limit(deadline);

@@ -23,6 +23,14 @@ inline client_options options_at(std::uint16_t port, client_options options = {}
     return options;
 }
 
+/// Reads up to the client's channel.close, or else to the end of the connection.
+inline bool has_closed_a_channel(peer& broker) {
+    while (const auto frame = broker.next_frame())
+        if (frame->method == spec::channel::close::id)
+            return true;
+    return false;
+}
+
 /// A blocking client, and the server at its other end that a test plays.
 struct played {
     explicit played(const blocking::timing& times = {}, const client_options& options = {}) {

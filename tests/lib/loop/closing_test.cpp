@@ -132,6 +132,22 @@ TEST_CASE_FIXTURE(scripted_loop, "the destructor destroys callbacks uncalled, on
     CHECK(destroying_thread == std::this_thread::get_id());
 }
 
+TEST_CASE_FIXTURE(scripted_loop, "the destructor ends the wait for a commit in time to close") {
+    constexpr std::uint16_t burst_size = 40;
+    options.connect.protocol.close_timeout = 1h;
+    connect();
+    const auto consumer = consume({.prefetch_count = burst_size});
+    accept_consumer();
+    deliver(1, burst_size);
+    client->cancel(consumer);
+    answer<basic::cancel>(basic::cancel_ok{"c"});
+    run_until([&] { return !trace.empty() && trace.back() == "ended"; });
+    for (const auto& message : deliveries)
+        client->reject(message, false);
+    client.reset();
+    CHECK(has_closed_a_channel(broker));
+}
+
 #if !defined(_WIN32)
 
 TEST_CASE_FIXTURE(scripted_loop, "the destructor reports the messages that were not confirmed") {

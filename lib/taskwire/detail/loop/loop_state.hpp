@@ -15,7 +15,7 @@ struct loop_client::state {
     using dispatch_queue = detail::dispatch_queue;
     using failure_handler = std::function<void(const failure&)>;
 
-    /// The longest time that the destructor waits. Half of it is for confirms.
+    /// The longest time that the destructor waits. Half of it is for confirms and commits.
     static constexpr std::chrono::milliseconds shutdown_time_max{1'000};
 
     state(client_options connection, loop_options settings)
