@@ -47,7 +47,8 @@ inline constexpr std::array regression_seeds{
     regression{8400371727, "a stalled reader let the broker's timeout end a run"},
     regression{19931341973, "a dropped task counted as waiting until a cancel had ended"},
     regression{3564358302118591, "a cancel after the drain timeout awaited its confirm for ever"},
-    regression{2693543128328896, "a forbidden copy made a cancelled task loop through requeues"}};
+    regression{2693543128328896, "a forbidden copy made a cancelled task loop through requeues"},
+    regression{24662517510, "a cancelled task that was handed back lost its delay"}};
 /// These were recorded without task_world::vary(), and keep their scenarios. Append new seeds.
 inline constexpr auto unvaried_seeds = std::span(regression_seeds).first<14>();
 /// These were recorded before the simulation cancelled tasks, and cancel none.

@@ -66,8 +66,9 @@ void scheduler::delay(task& held_task, state::delayed timers) {
 void scheduler::admit(task& held_task) {
     task_facts& facts = held_task.facts;
     enter(held_task, state::waiting{now_});
-    if (facts.delay.note)
-        // Mark later copies of the task as due, whatever another worker's clock says.
+    // Mark later copies of the task as due, whatever another worker's clock says. A cancelled task
+    // need not be due, and must keep its delay in case it is handed back.
+    if (facts.delay.note && !facts.is_cancelled)
         facts.delay.note = delay_note{};
     if (!facts.lease.empty())
         leases_.remove(facts.lease, now_);

@@ -90,5 +90,13 @@ TEST_CASE("a stop hands back a cancelled task that the failed queue does not con
     CHECK(worker.read().unsubscribe().after(4s).message().to == destination::work_queue);
 }
 
+TEST_CASE("a cancelled task that is handed back keeps its delay") {
+    const delay_note note{1h};
+    fixture worker(with_slots(1));
+    worker.deliver({0, 0}, {.id = "a", .delay = {.time = 1h, .note = note}, .is_cancelled = true});
+    worker.tasks.stop(worker.now);
+    CHECK(worker.read().unsubscribe().after(4s).message().delay == note);
+}
+
 } // namespace
 } // namespace taskwire::tools::scheduling
