@@ -109,9 +109,9 @@ class ProcessCase(unittest.TestCase):
             raise AssertionError(f"timed out waiting for '{what}' after:\n{''.join(said)}") from timeout
         raise AssertionError(f"'{what}' is not in:\n{''.join(said)}")
 
-    def finish(self, process, expect):
+    def finish(self, process, expect, patience_s=PATIENCE_S):
         """Awaits the end of a worker; returns its stdout and stderr."""
-        out, err = process.communicate(timeout=PATIENCE_S)
+        out, err = process.communicate(timeout=patience_s)
         self.assertEqual(process.returncode, expect, err)
         return out, err.decode() if err is not None else ""
 
@@ -190,6 +190,15 @@ class WorkerCase(ProcessCase):
 
     def until_count(self, count, queue=None):
         until(lambda: self.count(queue) == count, f"{count} messages in {queue or self.queue}")
+
+    def finish_backlog(self, process, expect):
+        """Like finish(), for a backlog that can take over a minute on a busy machine. The queue must keep shrinking."""
+        while backlog := self.count():
+            try:
+                return self.finish(process, expect, patience_s=PATIENCE_S / 4)
+            except subprocess.TimeoutExpired:
+                self.assertLess(self.count(), backlog, "the worker has stalled")
+        return self.finish(process, expect)
 
     def take(self, queue=None):
         method, properties, body = self.channel.basic_get(queue or self.queue, auto_ack=True)

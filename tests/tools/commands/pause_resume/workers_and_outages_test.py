@@ -37,7 +37,7 @@ class Pause(AdminCase):
             self.taskwire("pause", self.queue)
             self.until_status(running=0, prefetched=0)
             self.taskwire("resume", self.queue)
-        self.assertRegex(self.finish(worker, 0)[1], "20 ?000 ok, 0 failed")
+        self.assertRegex(self.finish_backlog(worker, 0)[1], "20 ?000 ok, 0 failed")
 
     def test_only_the_paused_queue_of_a_worker_stops(self):
         other = self.queue + "-other"

@@ -19,7 +19,7 @@ class Bodies(WorkerCase):
         lines = "".join(f"{n}\n" for n in range(count))
         subprocess.run([PRODUCER, "-q", "--url", self.broker, "--create",
                         self.queue], input=lines, text=True, check=True, timeout=60)
-        out, err = self.work("--exit-when-empty", "-j", "2", self.queue)
+        out, err = self.finish_backlog(self.start("--exit-when-empty", "-j", "2", self.queue), 0)
         # Not assertEqual, which would take hours for the differences of such lists.
         self.assertTrue(sorted(map(int, out.split())) == list(range(count)))
         self.assertEqual(self.count(), 0)
