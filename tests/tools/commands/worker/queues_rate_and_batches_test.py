@@ -3,6 +3,7 @@
 import collections
 import datetime
 import json
+import pathlib
 import signal
 import subprocess
 import time
@@ -26,12 +27,21 @@ class Queues(SupplyCase):
 
     def test_shares_follow_the_weights(self):
         count, leeway = (10_000, 0.05) if LONG else (600, 0.4)  # a short run is a few turns
-        for jobs in ("6", "1") if LONG else ("4",):
+        for jobs in (6, 1) if LONG else (4,):
             self.fill(self.queue, range(count))
             self.fill(self.other, range(count))
-            done = self.lines("--queue", self.queue + ":4", "--queue", self.other + ":2", "-j", jobs,
-                              "--max-tasks", str(count), *ECHO)
-            shares = collections.Counter(queue for queue, _, _ in done)
+            ledger = pathlib.Path(self.folder.name, f"ledger-{jobs}")
+            worker = self.start("--queue", self.queue + ":4", "--queue", self.other + ":2", "-j", str(jobs),
+                                "--max-tasks", str(count),
+                                "--shell", f"echo $TASK_QUEUE >>{ledger}; {self.gate.shell()}")
+            # A task ends only when all slots are busy. Otherwise the broker's latency would decide the shares.
+            self.gate.await_begun(jobs)
+            for _ in range(count - jobs):
+                self.gate.let_go()
+                self.gate.await_begun()
+            self.gate.let_go(jobs)
+            self.finish(worker, 0)
+            shares = collections.Counter(ledger.read_text().split())
             print(f"-j {jobs}: {shares[self.queue]} : {shares[self.other]}")
             self.assertAlmostEqual(shares[self.other] * 3 / count, 1, delta=leeway)
 
