@@ -1,13 +1,16 @@
 #pragma once
 
+#include <concepts>
 #include <memory>
 #include <optional>
+#include <ratio>
 #include <string>
 #include <string_view>
 
 #include <taskwire/connection.hpp>
 #include <taskwire/detail/consuming/consumer_core.hpp>
 #include <taskwire/detail/consuming/settling.hpp>
+#include <taskwire/proto/saturating.hpp>
 
 namespace taskwire {
 
@@ -48,6 +51,12 @@ class consumer : public detail::settling<consumer> {
     /// lost: one that comes too late is for the next call.
     template <class Token = asio::use_awaitable_t<>>
     auto next_within(duration longest, Token&& token = {}) const;
+    /// The same for a coarser unit, whose `max()` means no limit.
+    template <std::integral Rep, class Period, class Token = asio::use_awaitable_t<>>
+        requires std::ratio_greater_v<Period, duration::period>
+    auto next_within(std::chrono::duration<Rep, Period> longest, Token&& token = {}) const {
+        return next_within(proto::saturating_cast(longest), std::forward<Token>(token));
+    }
 
     /// Calls `handler(const delivery&)`, a function or a coroutine, for each delivery. When it
     /// returns, the delivery is acknowledged; when it throws, see `on_throw`. A std::string or a

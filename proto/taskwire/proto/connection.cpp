@@ -32,7 +32,7 @@ connection::connection(connection_options options, time_point now)
       unread_replies_(options_.unsent_replies_max),
       unread_settlements_(options_.unsent_settlements_max),
       channels_(options_.epoch_first) {
-    deadlines_.begin_phase(options_.handshake_timeout);
+    deadlines_.begin_phase(saturating_cast(options_.handshake_timeout));
     root_.state = channel_state::open;
     const auto header = protocol_header;
     std::copy(header.begin(), header.end(), output_.prepare(header.size()));

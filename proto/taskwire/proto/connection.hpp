@@ -150,8 +150,8 @@ class connection {
         return output_.front();
     }
     void sent(std::size_t size, time_point now);
-    /// When to call `on_deadline` at the latest; `never` only when closed, or when open without
-    /// heartbeats and without a reply due.
+    /// When to call `on_deadline` at the latest; `never` when closed, when open without
+    /// heartbeats and without a reply due, or when the timeout that applies has no limit.
     time_point deadline() const;
 
     // ask

@@ -139,7 +139,7 @@ void connection::start_channel_close(channel& where, reply_code code, std::strin
     where.reason = std::move(why);
     where.state = channel_state::closing;
     where.incoming.end();
-    deadlines_.expect_close_ok(where.id, options_.close_timeout);
+    deadlines_.expect_close_ok(where.id, saturating_cast(options_.close_timeout));
 }
 
 void connection::close(time_point now) {
@@ -205,7 +205,7 @@ void connection::await_close_ok(close_reason why) {
     kill_channels(why);
     reason_ = std::move(why);
     state_ = connection_state::closing;
-    deadlines_.begin_phase(options_.close_timeout);
+    deadlines_.begin_phase(saturating_cast(options_.close_timeout));
 }
 
 } // namespace taskwire::proto

@@ -35,7 +35,7 @@ open_channel_result connection::open_channel(time_point now) {
     }
     auto open = encode_method(spec::channel::open{});
     added->requests.push_back({request, open.id, std::move(open.arguments), false});
-    deadlines_.expect_reply(added->id, request, options_.request_timeout);
+    deadlines_.expect_reply(added->id, request, saturating_cast(options_.request_timeout));
     send_next_request(*added);
     return {added->id, request};
 }
@@ -72,7 +72,7 @@ request_id connection::request(channel_id where, encoded_method method, time_poi
         return request;
     }
     target->requests.push_back({request, method.id, std::move(method.arguments), false});
-    deadlines_.expect_reply(where, request, options_.request_timeout);
+    deadlines_.expect_reply(where, request, saturating_cast(options_.request_timeout));
     send_next_request(*target);
     return request;
 }

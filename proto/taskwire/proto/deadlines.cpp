@@ -1,7 +1,6 @@
 #include <taskwire/proto/deadlines.hpp>
 
 #include <algorithm>
-#include <cassert>
 
 namespace taskwire::proto {
 
@@ -33,7 +32,6 @@ std::optional<deadlines::timer> deadlines::pop_late(ring<timer>& timers) const {
 time_point deadlines::next(connection_state state) const {
     if (state == connection_state::closed)
         return never;
-    assert(state == connection_state::open || phase_end_ != never);
     if (state == connection_state::closing)
         return phase_end_; // no heartbeats: nothing may follow connection.close but close-ok
     auto first = state == connection_state::open ? never : phase_end_;
@@ -46,7 +44,7 @@ time_point deadlines::next(connection_state state) const {
     if (state == connection_state::open)
         for (const auto* timers : {&replies_, &closes_})
             if (!timers->empty())
-                first = std::min(first, timers->front().at + unread_for_);
+                first = std::min(first, saturating_add(timers->front().at, unread_for_));
     return first;
 }
 

@@ -6,6 +6,7 @@
 #include <taskwire/proto/event.hpp>
 #include <taskwire/proto/legality.hpp>
 #include <taskwire/proto/ring.hpp>
+#include <taskwire/proto/saturating.hpp>
 
 namespace taskwire::proto {
 
@@ -34,7 +35,7 @@ class deadlines {
     void set_reading(bool on, time_point now);
 
     /// Gives the handshake, or the closing, that much time from now on.
-    void begin_phase(duration timeout) { phase_end_ = now_ + timeout; }
+    void begin_phase(duration timeout) { phase_end_ = saturating_add(now_, timeout); }
     bool phase_is_late() const { return now_ >= phase_end_; }
 
     /// With an interval T, a heartbeat is due T/2 after our last bytes, and the peer is dead 2 T
@@ -46,10 +47,10 @@ class deadlines {
 
     /// Timers of a kind must have the same `timeout`: the first to start is then the first late.
     void expect_reply(channel_id channel, request_id request, duration timeout) {
-        start(replies_, {peer_time() + timeout, channel, request});
+        start(replies_, {saturating_add(peer_time(), timeout), channel, request});
     }
     void expect_close_ok(channel_id channel, duration timeout) {
-        start(closes_, {peer_time() + timeout, channel});
+        start(closes_, {saturating_add(peer_time(), timeout), channel});
     }
     std::optional<timer> pop_late_reply() { return pop_late(replies_); }
     std::optional<timer> pop_late_close_ok() { return pop_late(closes_); }

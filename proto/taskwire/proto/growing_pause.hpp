@@ -1,6 +1,5 @@
 #pragma once
 
-#include <algorithm>
 #include <chrono>
 
 namespace taskwire::proto {
@@ -12,7 +11,9 @@ class growing_pause {
         : first_(first), longest_(longest) {}
 
     std::chrono::milliseconds next() {
-        last_ = last_.count() == 0 ? first_ : std::min(last_ * 2, longest_);
+        if (last_.count() == 0)
+            return last_ = first_;
+        last_ = last_ > longest_ / 2 ? longest_ : last_ * 2;
         return last_;
     }
     /// It has worked: the next pause is the first one again.

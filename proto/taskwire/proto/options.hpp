@@ -36,7 +36,7 @@ struct connection_options {
     /// Initial size in bytes. One read takes a prefetch of 256 small messages.
     std::size_t input_buffer_size = std::size_t{128} * 1024;
 
-    // Deadlines.
+    // Deadlines; `milliseconds::max()` means no limit.
     std::chrono::milliseconds handshake_timeout{10'000};
     std::chrono::milliseconds request_timeout{30'000};
     std::chrono::milliseconds close_timeout{5'000};

@@ -1,5 +1,6 @@
 #include <taskwire/proto/publish_window.hpp>
 #include <taskwire/proto/refusal.hpp>
+#include <taskwire/proto/saturating.hpp>
 
 #include <algorithm>
 #include <bit>
@@ -134,7 +135,7 @@ TASKWIRE_INLINE ticket publish_window::open(traits what, time_point now) {
     auto& added = messages_[which];
     assert(added.where == place::nowhere);
     added.is = what;
-    added.deadline = own_time(now) + options_.confirm_timeout;
+    added.added_at = own_time(now);
     added.was_sent = added.was_returned = false;
     added.losses = added.arrivals = 0;
     ++awaited_count_;
@@ -218,7 +219,7 @@ time_point publish_window::probe_deadline() const {
     constexpr std::chrono::seconds wait_max{5};
     if (!is_probing())
         return never;
-    return messages_[sent_.front()->value].deadline - options_.confirm_timeout + wait_max;
+    return messages_[sent_.front()->value].added_at + wait_max;
 }
 
 void publish_window::stop_probing() {
@@ -380,13 +381,17 @@ void publish_window::on_lost(const close_reason& why, bool is_connection_lost, t
 
 // --- time
 
+time_point publish_window::deadline_of(ticket entry) const {
+    return saturating_add(messages_[entry].added_at, options_.confirm_timeout);
+}
+
 void publish_window::on_deadline(time_point now) {
     if (stands_still())
         return;
     const auto own = own_time(now);
     while (const auto* next = sent_.at_or_above(unexpired_from_)) {
         const auto which = next->value;
-        if (messages_[which].deadline > own)
+        if (deadline_of(which) > own)
             break;
         unexpired_from_ = next->tag + 1;
         if (next->tag == probe_)
@@ -394,7 +399,7 @@ void publish_window::on_deadline(time_point now) {
         if (messages_[which].where == place::sent)
             cancel(which);
     }
-    while (waiting_.count != 0 && messages_[waiting_.first].deadline <= own)
+    while (waiting_.count != 0 && deadline_of(waiting_.first) <= own)
         cancel(waiting_.first);
     if (probe_deadline() <= own) { // larger sizes than these are still probed
         if (probe_ != 0)
@@ -409,11 +414,11 @@ time_point publish_window::deadline() const {
     if (stands_still())
         return never;
     const auto* next = sent_.at_or_above(unexpired_from_);
-    auto first = next == nullptr ? never : messages_[next->value].deadline;
+    auto first = next == nullptr ? never : deadline_of(next->value);
     if (waiting_.count != 0)
-        first = std::min(first, messages_[waiting_.first].deadline);
+        first = std::min(first, deadline_of(waiting_.first));
     first = std::min(first, probe_deadline());
-    return first == never ? never : first + paused_;
+    return saturating_add(first, paused_);
 }
 
 } // namespace taskwire::proto

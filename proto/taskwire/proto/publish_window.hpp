@@ -179,7 +179,7 @@ class publish_window {
     };
     struct message {
         traits is;
-        time_point deadline{};  ///< in the window's own time
+        time_point added_at{};  ///< in the window's own time
         ticket previous = none; ///< in the list that it is in
         ticket next = none;
         place where = place::nowhere;
@@ -210,6 +210,7 @@ class publish_window {
     }
     bool waits_for_probe(std::size_t size) const { return probe_ != 0 || size > safe_size_; }
     void accept_probe();
+    time_point deadline_of(ticket entry) const;
     time_point probe_deadline() const;
     void append(list& to, ticket which);
     void remove(list& from, ticket which);

@@ -4,19 +4,15 @@
 #include <numeric>
 #include <utility>
 
+#include <taskwire/proto/saturating.hpp>
+
 namespace taskwire::proto {
 
 namespace {
 
-/// `never` when the clock cannot hold the sum.
-time_point after(std::chrono::milliseconds time, time_point now) {
-    const auto longest = std::chrono::floor<std::chrono::milliseconds>(never - now);
-    return time < longest ? now + time : never;
-}
-
 /// By reference: GCC compares the value of an empty copy, which valgrind reports.
 time_point after(const std::optional<std::chrono::milliseconds>& time, time_point now) {
-    return time ? after(*time, now) : never;
+    return time ? saturating_add(now, *time) : never;
 }
 
 } // namespace
@@ -79,7 +75,7 @@ any_recovery_action recovery::on(const recovery_event::replayed& event, time_poi
     state_ = event.is_complete ? recovery_state::established : recovery_state::incomplete;
     if (event.is_complete)
         return recovery_action::done{};
-    wait_until_ = now + draw_pause(++refused_rounds_);
+    wait_until_ = saturating_add(now, draw_pause(++refused_rounds_));
     return recovery_action::done{wait_until_};
 }
 
@@ -90,11 +86,11 @@ any_recovery_action recovery::on(const recovery_event::lost& event, time_point n
     one_by_one_ = is_blamed_on_us(event.why);
     refused_until_ = never;
     const bool served = is_established();
-    if (!served || now - established_at_ < options_.stable_after) {
+    if (!served || now < saturating_add(established_at_, options_.stable_after)) {
         if (options_.reconnect_for == std::chrono::milliseconds::zero())
             return give_up(event.why);
         if (served) // this was not an outage
-            give_up_at_ += std::min(now - established_at_, never - give_up_at_);
+            give_up_at_ = saturating_add(give_up_at_, now - established_at_);
         if (event.cause_is_left_out && now < give_up_at_) {
             --tried_in_round_; // the round is as long as without it
             return connect();
@@ -147,7 +143,7 @@ any_recovery_action recovery::attempt_failed(const close_reason& why, time_point
     if (now >= give_up_at_)
         return give_up(why);
     state_ = recovery_state::waiting;
-    wait_until_ = std::min(now + draw_pause(failed_rounds_), give_up_at_);
+    wait_until_ = std::min(saturating_add(now, draw_pause(failed_rounds_)), give_up_at_);
     return recovery_action::wait{wait_until_};
 }
 
@@ -158,7 +154,7 @@ any_recovery_action recovery::give_up(const close_reason& why) {
 
 /// Source: "Exponential Backoff And Jitter", AWS Architecture Blog: of the ways to spread clients
 /// that lost the same server, full jitter needs the fewest attempts.
-duration recovery::draw_pause(std::uint32_t round) {
+std::chrono::milliseconds recovery::draw_pause(std::uint32_t round) {
     auto longest = options_.pause_first;
     for (; round > 1 && longest < options_.pause_max; --round)
         longest *= 2;

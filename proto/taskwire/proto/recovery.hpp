@@ -232,7 +232,7 @@ class recovery {
     any_recovery_action connect();
     any_recovery_action attempt_failed(const close_reason& why, time_point now);
     any_recovery_action give_up(const close_reason& why);
-    duration draw_pause(std::uint32_t round);
+    std::chrono::milliseconds draw_pause(std::uint32_t round);
     std::uint64_t draw();
 
     recovery_options options_;

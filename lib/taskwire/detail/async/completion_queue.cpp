@@ -1,8 +1,9 @@
 #include <taskwire/detail/async/completion_queue.hpp>
 
-#include <algorithm>
 #include <ctime>
 #include <typeinfo>
+
+#include <taskwire/proto/saturating.hpp>
 
 namespace taskwire::detail {
 
@@ -18,9 +19,7 @@ time_point coarse_now() {
 }
 
 time_point deadline_after(std::chrono::milliseconds time) {
-    const auto instant = now();
-    const auto most = std::chrono::floor<std::chrono::milliseconds>(never - instant);
-    return time >= most ? never : instant + std::max(time, std::chrono::milliseconds{0});
+    return proto::saturating_add(now(), time);
 }
 
 /// The type is compared first: Asio 1.22's `target` casts without looking.

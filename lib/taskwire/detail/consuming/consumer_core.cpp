@@ -5,6 +5,7 @@
 #include <taskwire/detail/consuming/handler_pool.hpp>
 #include <taskwire/detail/session/channel_core.hpp>
 #include <taskwire/detail/session/session.hpp>
+#include <taskwire/proto/saturating.hpp>
 
 namespace taskwire::detail {
 namespace {
@@ -40,7 +41,8 @@ void consumer_core::next_within(duration longest, operation_id operation,
         asio::steady_timer timer;
         bool is_over = false;
     };
-    const auto until = std::make_shared<limit>(limit{asio::steady_timer{get_strand(), longest}});
+    const auto until = std::make_shared<limit>(
+        limit{asio::steady_timer{get_strand(), proto::saturating_add(now(), longest)}});
     const auto waiter = operation != 0 ? operation : next_operation();
     waiters_.add(waiter,
                  [until, done = std::move(done)](const failure& what, delivery&& got) mutable {

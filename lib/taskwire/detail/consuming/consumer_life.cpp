@@ -336,7 +336,7 @@ bool consumer_core::outlives(proto::interruption why) {
 
 /// If the connection is lost meanwhile, the consumer gets a channel when all are restored.
 void consumer_core::go_on_after(std::chrono::milliseconds pause, bool needs_channel) {
-    again_.expires_after(pause);
+    again_.expires_at(deadline_after(pause));
     again_.async_wait(
         [self = shared_from_this(), on = channel_, needs_channel](std::error_code stopped) {
             if (stopped || self->ended_ || self->channel_ != on)

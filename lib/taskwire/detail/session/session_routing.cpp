@@ -155,7 +155,7 @@ void session::on_event(const proto::event::closed& closed) {
         return finish();
     state_ = state::draining;
     armed_for_ = never;
-    timer_.expires_after(options_.protocol.close_timeout);
+    timer_.expires_at(deadline_after(options_.protocol.close_timeout));
     timer_.async_wait([self = running()](std::error_code fault) {
         if (!fault)
             self->on_timer();

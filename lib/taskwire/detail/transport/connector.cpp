@@ -13,6 +13,7 @@
 #include <asio/post.hpp>
 
 #include <taskwire/detail/async/callback_host.hpp>
+#include <taskwire/detail/async/completion_queue.hpp>
 #include <taskwire/detail/async/process.hpp>
 #include <taskwire/dial.hpp>
 #include <taskwire/error.hpp>
@@ -241,7 +242,7 @@ void connector::secure(tcp_socket connected) {
 }
 
 void connector::arm_timer() {
-    timer_.expires_after(timeout_);
+    timer_.expires_at(deadline_after(timeout_));
     timer_.async_wait([self = shared_from_this()](std::error_code fault) {
         if (!fault && self->done_)
             self->on_timeout();
