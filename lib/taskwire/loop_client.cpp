@@ -97,6 +97,7 @@ void loop_client::send(proto::encoded_method method,
 }
 
 void loop_client::request(const spec::basic::get& method, callback<const failure&, got> on_reply) {
+    require_argument(static_cast<bool>(on_reply), "basic.get needs a callback");
     send(proto::encode_method(method),
          [done = std::move(on_reply)](const failure& fault, detail::loop_reply&& answer) mutable {
              done(fault, std::move(answer.message));

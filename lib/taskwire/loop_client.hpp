@@ -76,7 +76,9 @@ struct loop_options {
 /// *Errors*: callbacks get them. In a forked child, calls throw `taskwire::error`.
 class loop_client {
   public:
-    /// Like `std::function`, but it also accepts a lambda that has captured a `delivery`.
+    /// Like `std::function`, but it also accepts a lambda that has captured a `delivery`. Your own
+    /// code can call it only once, because the call leaves it empty. An empty `std::function` or
+    /// a null pointer counts as a callback that was left out.
     template <class... Arguments>
     using callback = detail::sized_callback<48, Arguments...>;
     /// The reply to a method: `owned<spec::queue::purge_ok>` for `spec::queue::purge`.
@@ -147,6 +149,7 @@ class loop_client {
              });
     }
     /// Takes one message, to be settled by `ack`, `nack` or `reject`.
+    /// *Errors*: throws `taskwire::error` without a callback.
     void request(const spec::basic::get& method, callback<const failure&, got> on_reply);
     /// Looks up the present name of a server-named queue, which gets another on each connection.
     /// It fails during an outage.

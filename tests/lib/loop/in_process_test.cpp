@@ -1,3 +1,4 @@
+#include <functional>
 #include <set>
 
 #include <taskwire/loop_client.hpp>
@@ -13,6 +14,22 @@ TEST_CASE("a loop_client reaches the test broker without dispatch") {
     loop_client client{broker.options()};
     client.publish({.routing_key = "jobs"}, {}, "body");
     CHECK_NOTHROW(broker.wait_for_messages("jobs"));
+}
+
+TEST_CASE("an empty std::function counts as a callback that was left out") {
+    testing::broker broker;
+    int error_count = 0;
+    loop_client client{broker.options(), {.on_error = [&](const failure&) { ++error_count; }}};
+    void (*const no_function)(const failure&) = nullptr;
+    client.publish({.routing_key = "missing", .mandatory = true}, {}, "",
+                   std::function<void(publish_outcome)>{});
+    client.consume("missing", {}, [](const delivery&) {}, no_function);
+    broker.wait_until([&] { return !client.dispatch() && error_count == 2; });
+
+    const std::function<void(delivery)> on_delivery;
+    CHECK(says(thrown_by([&] { return client.consume("jobs", {}, on_delivery); }), "callback"));
+    const std::function<void(const failure&, got)> on_reply;
+    CHECK(says(thrown_by([&] { client.request(spec::basic::get{"jobs"}, on_reply); }), "callback"));
 }
 
 TEST_CASE("queue_name follows a server-named queue through a reconnect") {

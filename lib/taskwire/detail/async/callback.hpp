@@ -15,6 +15,11 @@ struct callback_table {
     void (*destroy)(void* self) noexcept;
 };
 
+/// A callable that may be empty, such as a `std::function` or a pointer to a function.
+template <class Function>
+concept nullable =
+    std::constructible_from<Function, std::nullptr_t> && std::constructible_from<bool, Function>;
+
 /// A function to be called at most once, move-only, without allocation while its target takes
 /// `Size` bytes or less. C++20 has no std::move_only_function, and a completion handler need not be
 /// copyable.
@@ -28,6 +33,9 @@ class sized_callback {
         requires(!std::same_as<std::remove_cvref_t<Function>, sized_callback> &&
                  std::invocable<Function&, Args...>)
     sized_callback(Function&& function) {
+        if constexpr (nullable<std::remove_cvref_t<Function>>)
+            if (!function)
+                return;
         emplace(std::forward<Function>(function));
     }
 
