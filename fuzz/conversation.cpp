@@ -247,9 +247,11 @@ void conversation::settle(proto::channel_id where, const Method& method, bool mu
     const bool all = multiple && method.delivery_tag == 0;
     if (known.transactional)
         return;
-    hold(all || known.unacknowledged.contains(method.delivery_tag),
-         "only a delivery that waits for it is acknowledged");
     const auto end = known.unacknowledged.upper_bound(method.delivery_tag);
+    const bool covers_earlier =
+        multiple && method.delivery_tag <= known.highest && end != known.unacknowledged.begin();
+    hold(all || covers_earlier || known.unacknowledged.contains(method.delivery_tag),
+         "only a delivery that waits for it is acknowledged");
     if (!multiple)
         known.unacknowledged.erase(method.delivery_tag);
     else
@@ -381,7 +383,9 @@ void conversation::note_settled(const proto::event::settled& what) {
 void conversation::note_delivery(proto::channel_id where, std::uint64_t tag,
                                  const proto::content& message) {
     hold(message.body.size() <= message_size_max, "a body keeps to message_size_max");
-    tags_[where.epoch].unacknowledged.insert(tag);
+    auto& known = tags_[where.epoch];
+    known.unacknowledged.insert(tag);
+    known.highest = std::max(known.highest, tag);
     broker_tags_.on_delivery(where, tag);
 }
 

@@ -51,6 +51,7 @@ class conversation {
         proto::channel_id where;
         std::set<std::uint64_t> unconfirmed;
         std::set<std::uint64_t> unacknowledged;
+        std::uint64_t highest = 0;  ///< of the delivered tags
         bool transactional = false; ///< if true, only the broker knows what is settled
     };
 

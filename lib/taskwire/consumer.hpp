@@ -78,7 +78,8 @@ class consumer : public detail::settling<consumer> {
                                   detail::drain_request::with<std::remove_cvref_t<Token>>());
     }
 
-    /// Like `ack`, but also settles all deliveries of the same channel that came before it.
+    /// Like `ack`, but also settles all deliveries of the same channel that came before it, even if
+    /// the named one is already settled.
     template <class Token = asio::use_awaitable_t<>>
     auto ack_up_to(delivery_id which, Token&& token = {}) const {
         return settle(which, spec::basic::ack{which.delivery_tag, true},

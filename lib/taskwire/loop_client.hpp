@@ -181,8 +181,8 @@ class loop_client {
     void set_prefetch(consumer_id consumer, std::uint16_t count,
                       callback<const failure&> on_done = {});
 
-    /// Acknowledges a delivery. Like the next three it does nothing if the delivery is settled, or
-    /// if the broker has taken it back. The delivery of another client is reported to `on_error`.
+    /// Acknowledges a delivery. Like the next three it ignores a delivery that is settled, or that
+    /// the broker has taken back. The delivery of another client is reported to `on_error`.
     void ack(delivery_id message);
     /// Also acknowledges all earlier deliveries of the same consumer, except those that
     /// `loop_options::on_throw` is about to requeue.

@@ -9,7 +9,7 @@ namespace taskwire {
 /// The result of an acknowledgement.
 enum class settle_result {
     sent,    ///< queued for the broker
-    unknown, ///< the delivery was settled before, or there never was one with that tag
+    unknown, ///< there was nothing left to settle, or there never was a delivery with that tag
     /// Its channel has closed, or the broker has cancelled its consumer: the message is delivered
     /// again.
     stale,

@@ -63,7 +63,6 @@ TEST_CASE("acknowledgements that the broker would refuse stay here") {
             CHECK(w.send({2, 1}, ack{1}) == errc::stale_delivery);
             CHECK_FALSE(w.send(one, ack{2}));
             CHECK(w.send(one, ack{2}) == errc::unknown_delivery_tag);
-            CHECK(w.send(one, ack{2, true}) == errc::unknown_delivery_tag);
             CHECK(w.send(one, reject{2, true}) == errc::unknown_delivery_tag);
             CHECK(w.send(one, nack{2, false, true}) == errc::unknown_delivery_tag);
         })
@@ -81,6 +80,20 @@ TEST_CASE("multiple acknowledges all up to its tag") {
         })
         .expect("1 basic.ack delivery_tag=1")
         .expect("1 basic.nack delivery_tag=3 multiple requeue")
+        .check(waiting(1))
+        .replay();
+}
+
+TEST_CASE("multiple with a settled tag names the last unsettled one before it") {
+    four()
+        .client([](world& w) {
+            CHECK_FALSE(w.send(one, reject{3, false}));
+            CHECK(w.send(one, ack{5, true}) == errc::unknown_delivery_tag);
+            CHECK_FALSE(w.send(one, ack{3, true}));
+            CHECK(w.send(one, ack{3, true}) == errc::unknown_delivery_tag);
+        })
+        .expect("1 basic.reject delivery_tag=3")
+        .expect("1 basic.ack delivery_tag=2 multiple")
         .check(waiting(1))
         .replay();
 }

@@ -154,10 +154,15 @@ void worker::provoke(std::uint64_t tag) {
     const auto wrong = settled_before && roll_->chance(50) ? tag - 1 : last_tag_ + 1;
     if (wrong == 0)
         return;
+    // With `multiple`, a settled tag is not wrong while an earlier one is unsettled.
+    const bool covers_earlier =
+        wrong <= last_tag_ && std::any_of(jobs_.begin(), jobs_.end(), [&](const job& each) {
+            return owns(each) && !each.settled && each.tag < wrong;
+        });
+    const b::ack ack{.delivery_tag = wrong, .multiple = !covers_earlier};
     const auto queued = machine.queued_bytes();
-    const auto fault =
-        roll_->chance(50) ? machine.send(channel_, b::reject{.delivery_tag = wrong})
-                          : machine.send(channel_, b::ack{.delivery_tag = wrong, .multiple = true});
+    const auto fault = roll_->chance(50) ? machine.send(channel_, b::reject{.delivery_tag = wrong})
+                                         : machine.send(channel_, ack);
     const auto expected = wrong > last_revoked_ ? errc::unknown_delivery_tag : errc::stale_delivery;
     check(fault == expected && machine.queued_bytes() == queued,
           "a wrong acknowledgement is told and never reaches the wire");

@@ -149,6 +149,7 @@ bool channel::has_unsent_cancel() const {
 }
 
 void channel::note_delivery(std::string_view consumer_tag, std::uint64_t delivery_tag) {
+    last_tag_ = delivery_tag;
     if (recovering)
         return;
     const auto found = find_consumer(consumers_, consumer_tag);
@@ -163,6 +164,7 @@ void channel::begin_recover() {
 }
 
 void channel::note_got(bool no_ack, std::uint64_t delivery_tag) {
+    last_tag_ = delivery_tag;
     if (no_ack)
         return;
     unacknowledged.open(delivery_tag);
@@ -209,6 +211,10 @@ void channel::forget_consumer(std::string_view consumer_tag) {
 
 std::error_code channel::settle_delivery(std::uint64_t& delivery_tag, bool multiple) {
     const bool all = multiple && delivery_tag == 0;
+    if (multiple && delivery_tag > revoked_up_to_ && delivery_tag <= last_tag_ &&
+        !unacknowledged.is_outstanding(delivery_tag))
+        if (const auto earlier_tag = unacknowledged.last_outstanding_up_to(delivery_tag))
+            delivery_tag = earlier_tag;
     const bool is_known = all || (multiple ? unacknowledged.is_outstanding(delivery_tag)
                                            : unacknowledged.settle(delivery_tag));
     if (!is_known) {

@@ -170,6 +170,8 @@ class channel {
     ///
     /// Tag 0 with `multiple` means all. It becomes the tag of the last delivery that we know, as
     /// the broker would also settle those on their way to us. It stays 0 when there is none.
+    /// The broker refuses a settled tag, so with `multiple` that becomes the last unsettled one
+    /// before it.
     /// *Errors*: unknown_delivery_tag; stale_delivery when the tag may have been revoked. An error
     /// changes nothing.
     [[nodiscard]] std::error_code settle_delivery(std::uint64_t& delivery_tag, bool multiple);
@@ -188,6 +190,7 @@ class channel {
 
     std::map<std::string, consumer, std::less<>> consumers_;
     std::uint32_t last_consumer_ = 0;
+    std::uint64_t last_tag_ = 0;      ///< of any delivery, also without acknowledgement
     std::uint64_t revoked_up_to_ = 0; ///< the highest tag that was revoked
     std::vector<std::uint64_t> settled_in_transaction_;
 };

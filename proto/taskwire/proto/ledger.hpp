@@ -57,6 +57,8 @@ class ledger {
     std::size_t source_count_up_to(std::uint64_t tag) const;
     /// The highest outstanding tag; 0 when there is none.
     std::uint64_t last_outstanding() const { return tags_.last(); }
+    /// The same among the tags that are <= `tag`. Costs O(those).
+    std::uint64_t last_outstanding_up_to(std::uint64_t tag) const;
     std::uint64_t last_opened() const { return last_opened_; }
     void clear() { tags_.clear(); }
 

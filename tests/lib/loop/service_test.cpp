@@ -127,12 +127,20 @@ TEST_CASE_FIXTURE(loop_service, "with on_throw a failing message does not block 
 
 TEST_CASE_FIXTURE(loop_service, "a failed message is reported, and outlasts an ack_up_to") {
     has_log = false;
+    bool acks_last_first = false;
+    SUBCASE("of an unsettled delivery") {}
+    SUBCASE("of a settled one") {
+        acks_last_first = true;
+    }
     start({.on_throw = on_throw::requeue, .requeue_pause = 1h});
-    client->consume("jobs", {.prefetch_count = 3}, [this](const delivery& job) {
+    client->consume("jobs", {.prefetch_count = 3}, [this, acks_last_first](const delivery& job) {
         if (job.body() == "b")
             throw std::domain_error{"cannot parse"};
-        if (job.body() == "c")
-            client->ack_up_to(job);
+        if (job.body() != "c")
+            return;
+        if (acks_last_first)
+            client->ack(job);
+        client->ack_up_to(job);
     });
     run_until([&] { return !errors.empty() && broker.stats("jobs").acknowledged >= 2; });
     CHECK(broker.stats("jobs").unacknowledged == 1);

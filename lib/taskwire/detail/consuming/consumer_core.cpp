@@ -69,6 +69,11 @@ delivery consumer_core::take() {
     return first;
 }
 
+bool consumer_core::has_received(delivery_id message) const {
+    return message.channel == channel_->id() && message.delivery_tag != 0 &&
+           message.delivery_tag <= tags_.received;
+}
+
 bool consumer_core::is_stale(delivery_id which) const {
     return !what_.options.no_ack &&
            !channel_->owner().machine().is_unacknowledged(which.channel, which.delivery_tag);

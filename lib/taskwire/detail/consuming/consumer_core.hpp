@@ -108,6 +108,8 @@ class consumer_core : public std::enable_shared_from_this<consumer_core> {
     void next(operation_id operation, delivery_callback done);
     /// Calls back without a delivery when none has come within `longest`.
     void next_within(duration longest, operation_id operation, optional_delivery_callback done);
+    /// Has that delivery come on the present channel?
+    bool has_received(delivery_id message) const;
     /// Has the broker taken that delivery back?
     bool is_stale(delivery_id which) const;
     /// False if the delivery certainly comes from no stream.

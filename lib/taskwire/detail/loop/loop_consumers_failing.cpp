@@ -1,6 +1,8 @@
 // The part of loop_consumers that deals with exceptions from the program's `on_delivery`.
 #include <taskwire/detail/loop/loop_consumers.hpp>
 
+#include <algorithm>
+
 namespace taskwire::detail {
 
 /// Runs on the loop's thread. The callback may have handed the delivery on, so nothing is settled.
@@ -79,8 +81,9 @@ void loop_consumers::settle_failed(const delivery_attempt& attempt) {
 void loop_consumers::send(entry& consumer, const spec::basic::ack& method) {
     const auto channel = consumer.channel->id();
     const auto last = method.delivery_tag;
-    if (method.multiple && consumer.failed && !consumer.core->is_stale({channel, last})) {
-        const auto first = std::exchange(consumer.acknowledged_up_to, last) + 1;
+    if (method.multiple && consumer.failed && consumer.core->has_received({channel, last})) {
+        const auto first = consumer.acknowledged_up_to + 1;
+        consumer.acknowledged_up_to = std::max(consumer.acknowledged_up_to, last);
         if (consumer.failed->size() != 0) {
             for (auto tag = first; tag <= last; ++tag)
                 if (!consumer.failed->holds({channel, tag}))
