@@ -88,8 +88,9 @@ class consumer : public detail::settling<consumer> {
 
     /// Takes no more deliveries until `resume`, also after a lost connection. Those that have come
     /// can still be taken and settled, and `next` goes on waiting. To the broker it is
-    /// basic.cancel: an auto-delete queue ends with its last consumer, and a stream goes on at the
-    /// first offset that is not settled. Completes with (error) when no delivery is on its way.
+    /// basic.cancel: an auto-delete queue ends with its last consumer. If the program has left a
+    /// delivery of a stream unsettled, `resume` reads again from there. Completes with (error) when
+    /// no delivery is on its way.
     template <class Token = asio::use_awaitable_t<>>
     auto pause(Token&& token = {}) const {
         return aim_for(proto::subscription::aim::rest, std::forward<Token>(token));

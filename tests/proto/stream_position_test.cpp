@@ -46,6 +46,24 @@ TEST_CASE("a stream's consumer goes on behind all that is settled") {
     }
 }
 
+TEST_CASE("deliveries that the program has yet to take do not come again on their channel") {
+    stream_position place;
+    for (std::uint64_t tag = 1; tag <= 4; ++tag)
+        place.delivered(tag, 100 + tag);
+    place.settled(2, true);
+    const auto offset_after = [&](std::uint64_t last_seen_tag) {
+        return place.begin({}, start, true, last_seen_tag).get<std::int64_t>("x-stream-offset");
+    };
+    CHECK(offset_after(2) == 105);
+    SUBCASE("unless it has taken one and left it unsettled") {
+        CHECK(offset_after(3) == 103);
+    }
+    SUBCASE("but they do on the next one") {
+        place.rewind();
+        CHECK(offset_after(0) == 103);
+    }
+}
+
 TEST_CASE("the offset replaces the one that was asked for, and nothing else") {
     for (const table_value& first : {table_value{"first"}, table_value{"last"}, table_value{"next"},
                                      table_value{"5m"}, table_value{7}, table_value{start}}) {

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <limits>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -57,14 +58,22 @@ class stream_position {
         unsettled_.close(tag);
     }
 
-    /// Returns the arguments for the next basic.consume; `wanted` are the user's. What was not
-    /// settled comes again. If nothing has come yet, a consumer that began at the stream's end,
-    /// which is the default, resumes from the time of its first start, so that it misses nothing.
-    /// `may_retry`: after a refusal the caller asks `refused`, and begins again.
-    table begin(table wanted, timestamp now, bool may_retry) {
+    /// The next basic.consume begins at the first offset that is not settled.
+    void rewind() {
         if (!unsettled_.empty())
             next_ = unsettled_.front()->value;
         unsettled_.clear();
+    }
+
+    /// Returns the arguments for the next basic.consume; `wanted` are the user's. It rewinds,
+    /// unless all unsettled deliveries have a tag above `last_seen_tag`: the program has yet to
+    /// take those. If nothing has come yet, a consumer that began at the stream's end, which is the
+    /// default, resumes from the time of its first start, so that it misses nothing.
+    /// `may_retry`: after a refusal the caller asks `refused`, and begins again.
+    table begin(table wanted, timestamp now, bool may_retry,
+                std::uint64_t last_seen_tag = std::numeric_limits<std::uint64_t>::max()) {
+        if (!unsettled_.empty() && unsettled_.front()->tag <= last_seen_tag)
+            rewind();
         const auto first = wanted.find(argument);
         const bool is_at_end = !first || first->as_string() == "next";
         const bool has_position = next_ || (is_at_end && began_at_);

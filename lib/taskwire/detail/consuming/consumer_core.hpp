@@ -166,7 +166,9 @@ class consumer_core : public std::enable_shared_from_this<consumer_core> {
     /// The last delivery of each kind on the present channel; 0 if there is none.
     struct last_tags {
         std::uint64_t received = 0;
-        std::uint64_t seen = 0;   ///< taken by the program
+        std::uint64_t seen = 0; ///< taken by the program
+        /// `seen` at the last call of pause, resume or set_prefetch.
+        std::uint64_t seen_at_change = 0;
         std::uint64_t failed = 0; ///< with `tolerated_failure_count` failures or more
     };
     /// What stays the same while a consumer is stalled.

@@ -47,6 +47,7 @@ void consumer_core::start(std::shared_ptr<channel_core> channel, operation_id op
     channel_ = std::move(channel);
     tags_asked_for_ = 0;
     tags_ = {};
+    position_.rewind();
     note_declaration();
     if (what_.options.on_demand) {
         prefetch_sent_ = 0;
@@ -104,7 +105,9 @@ void consumer_core::consume(operation_id operation, close_callback done) {
         position_.assume_no_stream();
     // A consumer that overlaps with the last one leaves no gap, and needs no offset.
     const bool may_guess = keeper_.on_unbound && replaced_tag_.empty();
-    const auto arguments = position_.begin(what_.arguments, present_time(), may_guess);
+    // `run` settles every delivery that it takes, so none has to come again.
+    const auto arguments = position_.begin(what_.arguments, present_time(), may_guess,
+                                           is_run() ? 0 : tags_.seen_at_change);
     const spec::basic::consume consume{.queue = what_.queue,
                                        .consumer_tag = tag,
                                        .no_local = what_.options.no_local,
@@ -205,6 +208,7 @@ void consumer_core::aim_for(aim next, operation_id operation, close_callback don
     if (ended_)
         return done(ended_);
     life_.want(next);
+    tags_.seen_at_change = tags_.seen;
     aim_waiters_.add(operation, std::move(done));
     follow_aim();
 }
@@ -315,6 +319,7 @@ void consumer_core::follow_aim() {
 
 void consumer_core::on_cancelled_by_broker(std::string_view tag) {
     drop_stale_deliveries();
+    position_.rewind();
     if (tag != consumer_tag_) // it is being replaced
         return;
     log(*queue_, log_level::warning, describe(failure{errc::consumer_cancelled}),

@@ -22,6 +22,16 @@ consumer_core* loop_consumers::find(std::uint64_t number) const {
     return found == consumers_.end() ? nullptr : found->second.core.get();
 }
 
+consumer_core* loop_consumers::prepare_change(std::uint64_t number) {
+    const auto found = consumers_.find(number);
+    if (found == consumers_.end())
+        return nullptr;
+    const entry& consumer = found->second;
+    if (consumer.channel == consumer.core->channel())
+        consumer.core->set_last_seen_tag(consumer.finished_tag);
+    return consumer.core.get();
+}
+
 void loop_consumers::wind_down() {
     for (const auto& [number, consumer] : consumers_)
         consumer.core->wind_down();
@@ -45,6 +55,7 @@ bool loop_consumers::is_foreign(proto::channel_id channel) const {
 /// Hands over the first delivery at once, and the rest of the batch when the connection has parsed
 /// all that it has read.
 void loop_consumers::await_delivery(entry& consumer) {
+    consumer.finished_tag = consumer.last_seen_tag.load(std::memory_order_relaxed);
     consumer.core->next(0, [this, &consumer](const failure& fault, delivery&& first) {
         if (fault)
             return client_.queue().push([this, &consumer, fault] { end(consumer, fault); });
@@ -61,7 +72,7 @@ void loop_consumers::follow_channel(entry& consumer) {
     if (consumer.channel)
         by_epoch_.erase(consumer.channel->id().epoch);
     consumer.channel = consumer.core->channel();
-    consumer.last_seen_tag = 0;
+    consumer.last_seen_tag = consumer.finished_tag = 0;
     consumer.acknowledged_up_to = 0;
     by_epoch_[consumer.channel->id().epoch] = &consumer;
 }

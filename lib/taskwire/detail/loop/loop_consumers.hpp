@@ -38,6 +38,9 @@ class loop_consumers {
     void add(std::uint64_t number, std::shared_ptr<consumer_core> core, handlers program);
     /// Null if the consumer is not open yet, or is finished.
     consumer_core* find(std::uint64_t number) const;
+    /// Like `find`, for a pause or another prefetch. The batch that the loop is working on counts
+    /// as not seen yet, so that a stream does not repeat it.
+    consumer_core* prepare_change(std::uint64_t number);
     /// The program gets no further delivery. Any thread may call this.
     void stop_handing_over() { is_stopped_ = true; }
     /// See `consumer_core::wind_down`.
@@ -69,7 +72,8 @@ class loop_consumers {
         handlers program;
         std::shared_ptr<channel_core> channel{};      ///< the channel of the last batch
         std::atomic<std::uint64_t> last_seen_tag = 0; ///< on that channel; the loop writes it
-        std::uint64_t acknowledged_up_to = 0;         ///< on that channel, by `ack_up_to`
+        std::uint64_t finished_tag = 0;       ///< `last_seen_tag` after the last whole batch
+        std::uint64_t acknowledged_up_to = 0; ///< on that channel, by `ack_up_to`
         bool has_ended = false;
         std::shared_ptr<failed_deliveries> failed; ///< only with `handlers::retries`
         bool has_thrown = false;                   ///< only on the loop's thread

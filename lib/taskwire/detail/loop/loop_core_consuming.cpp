@@ -50,7 +50,7 @@ void loop_core::change_consumer(std::uint64_t number, consumer_change change, cl
     if (is_closing_)
         return done({errc::connection_closed});
     callback<> step = [this, number, change = std::move(change), done = std::move(done)]() mutable {
-        if (auto* core = consumers_.find(number))
+        if (auto* core = consumers_.prepare_change(number))
             change(*core, std::move(done));
         else
             done({errc::cancelled});
