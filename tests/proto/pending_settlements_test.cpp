@@ -177,6 +177,60 @@ TEST_CASE("the settlements of gets count one by one, and only for their own queu
     }
 }
 
+TEST_CASE("publishes that may reach the queue hold a later settlement back") {
+    const auto holds_back = [](const spec::basic::publish& method, int publish_count,
+                               int barrier_count) {
+        proto::channel channel{one};
+        channel.note_source("q");
+        channel.note_got(false, 1);
+        for (int count = 0; count < publish_count; ++count)
+            channel.note_publish({method, {}});
+        CHECK_FALSE(channel.pending.may_be_held_back());
+        for (int count = 0; count < barrier_count; ++count)
+            channel.note_source("q");
+        channel.count_settlement();
+        return channel.pending.may_be_held_back();
+    };
+    CHECK_FALSE(holds_back({.routing_key = "q"}, 31, 0));
+    CHECK(holds_back({.routing_key = "q"}, 32, 0));
+    CHECK(holds_back({.exchange = "links"}, 32, 0));
+    CHECK_FALSE(holds_back({.routing_key = "replies"}, 100, 0));
+    CHECK(holds_back({.routing_key = "q"}, 32, 1));
+    CHECK_FALSE(holds_back({.routing_key = "q"}, 100, 2));
+}
+
+TEST_CASE("the settlements of a transaction count from its commit") {
+    for (const bool is_rollback : {false, true}) {
+        proto::channel channel{one};
+        channel.mode = proto::channel_mode::transaction;
+        for (std::uint64_t tag = 1; tag <= 33; ++tag) {
+            channel.note_source("q");
+            channel.note_got(false, tag);
+            channel.count_settlement();
+        }
+        CHECK_FALSE(channel.pending.may_be_held_back());
+        channel.end_transaction(is_rollback);
+        CHECK(channel.pending.may_be_held_back() == !is_rollback);
+    }
+}
+
+TEST_CASE("the credit that was unused at a cancel holds a later settlement back") {
+    const auto holds_back = [](std::uint16_t prefetch, std::uint64_t unsettled_count) {
+        proto::pending_settlements pending;
+        pending.on_qos(prefetch);
+        pending.on_consumer();
+        pending.on_barrier();
+        pending.on_crossing_cancel(unsettled_count);
+        CHECK_FALSE(pending.may_be_held_back());
+        pending.on_settlement();
+        return pending.may_be_held_back();
+    };
+    CHECK(holds_back(33, 1));
+    CHECK(holds_back(0, 500));
+    CHECK_FALSE(holds_back(32, 0));
+    CHECK_FALSE(holds_back(250, 219));
+}
+
 TEST_CASE("unseen deliveries go back in one nack, behind the cancel and the seen ones") {
     const auto requeue = [](bool may_cancel) {
         return [may_cancel](world& w) { w.machine.requeue_unseen(one, 1, may_cancel, w.now); };

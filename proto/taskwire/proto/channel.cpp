@@ -182,6 +182,12 @@ void channel::note_source(std::string_view queue) {
     note_barrier();
 }
 
+/// Only the default exchange is known to route by a queue's name.
+bool channel::may_reach_source(const message_head& head) const {
+    const auto method = head.method();
+    return !method.exchange.empty() || method.routing_key == pending.queue();
+}
+
 void channel::note_cancel(std::string_view consumer_tag) {
     const auto found = consumers_.find(consumer_tag);
     if (found != consumers_.end() && !std::exchange(found->second.is_cancelled, true))
@@ -226,7 +232,7 @@ std::error_code channel::settle_delivery(std::uint64_t& delivery_tag, bool multi
     // The caller counts one settlement, but the broker makes one for each consumer and each get.
     if (multiple && (last_consumer_ > 1 || pending.has_gets()))
         for (auto parts = unacknowledged.source_count_up_to(delivery_tag); parts > 1; --parts)
-            pending.on_settlement();
+            count_settlement();
     if (!multiple)
         note_settled({delivery_tag, delivery_tag});
     else
@@ -243,8 +249,12 @@ void channel::note_settled(ledger::range tags) {
 
 void channel::end_transaction(bool is_rollback) {
     auto tags = std::exchange(settled_in_transaction_, {});
-    if (!is_rollback)
+    const auto settlement_count = std::exchange(uncommitted_count_, 0);
+    if (!is_rollback) {
+        for (std::uint64_t i = 0; i < settlement_count; ++i)
+            pending.on_settlement();
         return;
+    }
     while (const auto run = unacknowledged.settle_up_to(unacknowledged.last_opened()))
         for (auto tag = run->first; tag <= run->last; ++tag)
             tags.push_back(tag);

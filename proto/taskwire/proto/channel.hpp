@@ -15,6 +15,7 @@
 #include <taskwire/proto/event.hpp>
 #include <taskwire/proto/ledger.hpp>
 #include <taskwire/proto/legality.hpp>
+#include <taskwire/proto/message_head.hpp>
 #include <taskwire/proto/options.hpp>
 #include <taskwire/proto/pending_settlements.hpp>
 #include <taskwire/proto/unconfirmed.hpp>
@@ -115,6 +116,7 @@ class channel {
                state == channel_state::reopening;
     }
 
+    bool has_uncommitted_settlements() const { return uncommitted_count_ != 0; }
     /// Does a request with that method wait for its reply, or to be sent?
     bool has_request(method_id method) const;
     /// Is the reply to that method due?
@@ -145,6 +147,19 @@ class channel {
     std::size_t used_prefetch() const { return unacknowledged.count_of(last_consumer_); }
     /// A basic.get or basic.consume for that queue is sent.
     void note_source(std::string_view queue);
+    /// A message is published. A transaction's commit waits until the queues have its messages.
+    void note_publish(const message_head& head) {
+        if (mode != channel_mode::transaction &&
+            (pending.queue().empty() || may_reach_source(head)))
+            pending.on_publish();
+    }
+    /// The broker gets a settlement. In a transaction it passes that on only at the commit.
+    void count_settlement() {
+        if (mode == channel_mode::transaction)
+            ++uncommitted_count_;
+        else
+            pending.on_settlement();
+    }
     /// A basic.cancel is sent.
     void note_cancel(std::string_view consumer_tag);
     /// The tag of the newest consumer that is not being cancelled, if there is any.
@@ -178,6 +193,7 @@ class channel {
 
   private:
     bool has_unsent_cancel() const;
+    bool may_reach_source(const message_head& head) const;
 
     struct consumer {
         std::uint32_t number = 0; ///< never used again, unlike a consumer tag
@@ -193,6 +209,7 @@ class channel {
     std::uint64_t last_tag_ = 0;      ///< of any delivery, also without acknowledgement
     std::uint64_t revoked_up_to_ = 0; ///< the highest tag that was revoked
     std::vector<std::uint64_t> settled_in_transaction_;
+    std::uint64_t uncommitted_count_ = 0; ///< settlements in the present transaction
 };
 
 } // namespace taskwire::proto

@@ -128,6 +128,9 @@ class connection {
     bool declare_no_wait(channel_id where, const spec::queue::declare& method);
     /// Says whether the channel's deliveries may come from a quorum queue; by default they may.
     void set_quorum_possible(channel_id where, bool is_possible);
+    /// Says that the channel's last consumer is being cancelled, and that deliveries may cross the
+    /// cancel. A close then allows for the broker's requeues of those: see `pending_settlements`.
+    void expect_crossing_deliveries(channel_id where);
     /// Requeues the deliveries after `last_seen_tag` so that RabbitMQ 4.3 counts no failure for
     /// them. A close must follow at once. A live consumer has to be cancelled first, so without
     /// `may_cancel` nothing happens, unless the close would cancel it anyway.
@@ -433,7 +436,7 @@ std::error_code connection::settle(channel& where, const Method& method, bool mu
 
 template <class Method>
 void connection::write_settlement(channel& where, const Method& method) {
-    where.pending.on_settlement();
+    where.count_settlement();
     note_activity(where);
     if (!where.must_hold_settlements())
         return write(where.id.number, method);

@@ -18,6 +18,11 @@ void connection::set_quorum_possible(channel_id where, bool is_possible) {
         target->is_quorum_possible = is_possible;
 }
 
+void connection::expect_crossing_deliveries(channel_id where) {
+    if (auto* target = find_usable(where))
+        target->pending.on_crossing_cancel(target->used_prefetch());
+}
+
 bool connection::needs_commit_wait(channel_id where, time_point now) const {
     const auto* target = find_usable(where);
     return target != nullptr && target->is_quorum_possible && target->pending.may_be_held_back() &&

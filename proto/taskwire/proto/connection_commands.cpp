@@ -105,6 +105,8 @@ void connection::note_sent(channel& where, const pending_request& request) {
         where.note_source(consume.queue);
         note_activity(where);
     }
+    if (method == spec::tx::commit::id && where.has_uncommitted_settlements())
+        note_activity(where);
     if (method == spec::confirm::select::id)
         where.mode = channel_mode::confirm;
     else if (method == spec::tx::select::id)
@@ -213,11 +215,12 @@ TASKWIRE_INLINE publish_result connection::publish_body(channel_id where, const 
     } else {
         fault = write_message(where.number, head, body);
     }
-    if (!fault && output_queue::is_large(body.size()))
-        splice_body(where.number, keep());
-    if (fault || !is_confirmed)
+    if (fault)
         return {fault};
-    return {{}, target->unconfirmed.open()};
+    if (output_queue::is_large(body.size()))
+        splice_body(where.number, keep());
+    target->note_publish(head);
+    return {{}, is_confirmed ? target->unconfirmed.open() : 0};
 } catch (...) { // an incomplete message must not go out
     on_lost(std::make_error_code(std::errc::not_enough_memory));
     throw;
