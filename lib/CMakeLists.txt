@@ -24,6 +24,7 @@ set(client_sources
     taskwire/detail/calls/rpc_reply.cpp
     taskwire/detail/consuming/consumer_closing.cpp
     taskwire/detail/consuming/consumer_core.cpp
+    taskwire/detail/consuming/consumer_ending.cpp
     taskwire/detail/consuming/consumer_life.cpp
     taskwire/detail/consuming/consumer_opening.cpp
     taskwire/detail/consuming/consumer_warnings.cpp

@@ -37,12 +37,16 @@ std::string_view name_of(detail::name_tag, on_overflow value);
 /// and returns them, but the standby of a single active consumer then gets later messages first.
 enum class on_close {
     /// If the client has declared the queue: `keep_order` with x-single-active-consumer, and else
-    /// `keep_attempts`. Otherwise `keep_order`, until one of the deliveries has failed five times.
+    /// `keep_attempts`. Otherwise the consumer is cancelled only to protect its acknowledgements,
+    /// in a drain, or once one of the deliveries has failed five times.
     automatic,
     keep_attempts, ///< cancels and returns them
-    keep_order,    ///< returns them only if the consumer is cancelled anyway
-    /// Never returns them, and after a cancel does not wait for the commit of acknowledgements. For
-    /// a classic queue, or a program that sees to both itself.
+    /// Neither a close nor a drain cancels the consumer, so a standby gets all messages in order.
+    /// They keep their attempts only if the program has cancelled or paused the consumer.
+    keep_order,
+    /// Never returns them, and after a cancel does not wait for the commit of acknowledgements. Use
+    /// it for a classic queue, or if your program requeues prefetched messages and protects its
+    /// acknowledgements itself.
     plain,
 };
 /// The enumerator's name, for `to_string` and `operator<<`.

@@ -31,9 +31,10 @@ std::string_view name_of(detail::name_tag, on_throw value);
 
 /// Which deliveries a drain still handles.
 enum class on_drain {
-    finish_received, ///< all that the broker has sent
-    /// Those whose handler has started; the others go back at once. With `no_ack` they cannot, and
-    /// are handled.
+    /// All that the broker has sent. With `on_close::keep_order`, those that have arrived.
+    finish_received,
+    /// Those whose handler has started. The others go back at once, or with `on_close::keep_order`
+    /// at the close. With `no_ack` they cannot, and are handled.
     finish_started,
 };
 /// The enumerator's name, for `to_string` and `operator<<`.

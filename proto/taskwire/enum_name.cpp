@@ -153,6 +153,10 @@ std::string_view name_of(name_tag /*tag*/, channel_mode value) {
     return name_at(value, {"plain", "confirm", "transaction"});
 }
 
+std::string_view name_of(name_tag /*tag*/, close_barrier value) {
+    return name_at(value, {"cancel", "standby", "none"});
+}
+
 std::string_view name_of(name_tag /*tag*/, connection_state value) {
     return name_at(value, {"start", "tune", "open_ok", "open", "closing", "closed"});
 }

@@ -149,6 +149,34 @@ TEST_CASE("a refused check ends the wait for a commit without an error") {
         .replay();
 }
 
+TEST_CASE("a close that must not cancel waits for a standby's consume-ok, or for a second") {
+    using namespace std::chrono_literals;
+    auto talk = acknowledged(33);
+    const auto close_with = [](proto::close_barrier barrier) {
+        return [barrier](world& w) {
+            w.machine.set_close_barrier(one, barrier);
+            w.machine.requeue_unseen(one, 33, false, w.now);
+            w.close_channel(one);
+        };
+    };
+    SUBCASE("standby") {
+        talk.client(close_with(proto::close_barrier::standby));
+        talk.expect("1 basic.consume queue=q ...").pass(500ms).server(delivery(34));
+        talk.server(method(1, spec::basic::consume_ok{"second"}));
+    }
+    SUBCASE("none") {
+        talk.client(close_with(proto::close_barrier::none)).pass(999ms).pass(1ms);
+    }
+    SUBCASE("but not for old settlements") {
+        talk.pass(1s).client(close_with(proto::close_barrier::standby));
+    }
+    SUBCASE("or for a classic queue") {
+        talk.client([](world& w) { w.machine.set_quorum_possible(one, false); });
+        talk.client(close_with(proto::close_barrier::none));
+    }
+    talk.expect(channel_bye).replay_once();
+}
+
 TEST_CASE("connection.close follows the wait for a commit") {
     awaiting_commit()
         .client([](world& w) { w.close(); })

@@ -86,6 +86,17 @@ struct pending_request {
 enum class channel_mode { plain, confirm, transaction };
 std::string_view name_of(taskwire::detail::name_tag, channel_mode value);
 
+/// What a close does for settlements that a quorum queue may hold back, while the channel still has
+/// a consumer. See `pending_settlements`.
+enum class close_barrier {
+    cancel, ///< cancels it, so a standby consumer takes over before the channel has closed
+    /// Subscribes a second time. This is only for a queue with a single active consumer, where the
+    /// new consumer joins the waiting list.
+    standby,
+    none, ///< waits for `commit_wait::commit_time`
+};
+std::string_view name_of(taskwire::detail::name_tag, close_barrier value);
+
 /// All that the machine knows of one channel.
 class channel {
   public:
@@ -104,6 +115,7 @@ class channel {
     bool reported = false;    ///< channel_closed was polled, the number is not free yet
     bool is_flushing = false; ///< it must close before the connection: see flush_channels
     bool is_quorum_possible = true;
+    close_barrier barrier = close_barrier::cancel;
     unconfirmed_publishes unconfirmed;
     ledger unacknowledged;
     pending_settlements pending;
@@ -126,6 +138,9 @@ class channel {
     /// From then on the queue is assumed to have handled all that the channel has sent.
     time_point quiet_at(time_point now) const {
         return std::min(active_at, now) + commit_wait::commit_time;
+    }
+    bool must_cancel_at_close() const {
+        return barrier == close_barrier::cancel && pending.may_be_held_back();
     }
     /// An acknowledgement makes room for the next delivery. If it overtook a basic.cancel that
     /// waits its turn, the broker would deliver to a consumer that wants no more. In a transaction

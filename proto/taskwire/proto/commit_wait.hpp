@@ -13,9 +13,9 @@ namespace taskwire::proto {
 
 /// Delays a channel.close until a quorum queue has committed the channel's settlements.
 ///
-/// It is for a channel without a consumer, whose only barriers would take a message (see
-/// `pending_settlements`). The queue counts a cancelled consumer, and each get, as a consumer until
-/// all its deliveries are settled and committed. So the wait checks the queue with passive
+/// It is for a channel that cannot cancel a consumer, and whose other barriers would take a message
+/// (see `pending_settlements`). The queue counts a cancelled consumer, and each get, as a consumer
+/// until all its deliveries are settled and committed. So the wait checks the queue with passive
 /// declarations, until the count is zero. Beside another consumer it lasts until its deadline.
 /// *Source*: RabbitMQ, rabbit_fifo.erl, query_stat.
 class commit_wait {

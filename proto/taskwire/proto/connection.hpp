@@ -128,6 +128,8 @@ class connection {
     bool declare_no_wait(channel_id where, const spec::queue::declare& method);
     /// Says whether the channel's deliveries may come from a quorum queue; by default they may.
     void set_quorum_possible(channel_id where, bool is_possible);
+    /// By default it is `close_barrier::cancel`.
+    void set_close_barrier(channel_id where, close_barrier barrier);
     /// Says that the channel's last consumer is being cancelled, and that deliveries may cross the
     /// cancel. A close then allows for the broker's requeues of those: see `pending_settlements`.
     void expect_crossing_deliveries(channel_id where);
@@ -258,7 +260,8 @@ class connection {
     void flush_settlements(channel& where);
     bool begin_commit_wait(channel& where);
     void advance_commit_waits();
-    void on_queue_counts(std::uint16_t number, std::string_view arguments);
+    void subscribe_as_standby(channel& where);
+    void on_commit_wait_reply(std::uint16_t number, method_id method, std::string_view arguments);
     void start_channel_close(channel& where, reply_code code, std::string_view text,
                              close_reason why);
     void flush_channels();

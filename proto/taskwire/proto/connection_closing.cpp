@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <cassert>
+#include <limits>
 #include <utility>
 
 namespace taskwire::proto {
@@ -16,6 +17,11 @@ constexpr std::string_view goodbye = "bye";
 void connection::set_quorum_possible(channel_id where, bool is_possible) {
     if (auto* target = find_usable(where))
         target->is_quorum_possible = is_possible;
+}
+
+void connection::set_close_barrier(channel_id where, close_barrier barrier) {
+    if (auto* target = find_usable(where))
+        target->barrier = barrier;
 }
 
 void connection::expect_crossing_deliveries(channel_id where) {
@@ -38,7 +44,7 @@ void connection::requeue_unseen(channel_id where, std::uint64_t last_seen_tag, b
     if (target == nullptr || !target->is_quorum_possible ||
         target->mode == channel_mode::transaction || target->awaits(spec::basic::consume::id))
         return;
-    if (target->newest_consumer() && !may_cancel && !target->pending.may_be_held_back())
+    if (target->newest_consumer() && !may_cancel && !target->must_cancel_at_close())
         return;
     const bool is_active = now < target->quiet_at(now);
     const auto unsettled_count = target->unacknowledged.outstanding();
@@ -77,7 +83,7 @@ void connection::cancel_consumers(channel& where) {
 /// *Source*: RabbitMQ, rabbit_channel.erl, ready_for_close.
 void connection::flush_settlements(channel& where) {
     release_settlements(where);
-    if (where.pending.may_be_held_back())
+    if (where.must_cancel_at_close())
         cancel_consumers(where);
 }
 
@@ -87,13 +93,27 @@ bool connection::begin_commit_wait(channel& where) {
     if (!needs_commit_wait(where.id, now) || where.awaits(spec::basic::consume::id))
         return false;
     const auto latest = now + std::min(commit_wait::commit_time, options_.close_timeout / 2);
-    commit_wait wait{where.pending.queue(), now, std::min(where.quiet_at(now), latest)};
+    // While the channel's own consumer is subscribed, the queue's counts cannot show the commit.
+    const bool is_subscribed = where.newest_consumer().has_value();
+    if (is_subscribed && where.barrier == close_barrier::standby)
+        subscribe_as_standby(where);
+    commit_wait wait{is_subscribed ? std::string{} : where.pending.queue(), now,
+                     std::min(where.quiet_at(now), latest)};
     wait.limit(commit_wait_limit_);
     if (where.awaits(spec::queue::declare::id))
         wait.skip_answer();
     commit_waits_.emplace(where.id.number, std::move(wait));
     where.is_flushing = true;
     return true;
+}
+
+/// The consume-ok ends the wait. With the lowest priority, the new consumer cannot displace the
+/// active one.
+/// *Source*: RabbitMQ, rabbit_fifo.erl, update_consumer and activate_next_consumer.
+void connection::subscribe_as_standby(channel& where) {
+    const table last_in_line{{"x-priority", std::numeric_limits<std::int32_t>::min()}};
+    if (const auto& queue = where.pending.queue(); !queue.empty())
+        write(where.id.number, spec::basic::consume{.queue = queue, .arguments = last_in_line});
 }
 
 void connection::limit_commit_wait(channel_id where, time_point deadline) {
@@ -114,12 +134,17 @@ void connection::advance_commit_waits() {
     std::erase_if(commit_waits_, [now](const auto& each) { return each.second.is_over(now); });
 }
 
-void connection::on_queue_counts(std::uint16_t number, std::string_view arguments) {
+void connection::on_commit_wait_reply(std::uint16_t number, method_id method,
+                                      std::string_view arguments) {
     const auto found = commit_waits_.find(number);
-    spec::queue::declare_ok counts;
-    if (found == commit_waits_.end() || !decode(arguments, counts))
+    if (found == commit_waits_.end())
         return;
-    found->second.on_answer(counts, deadlines_.now());
+    if (method == spec::basic::consume_ok::id)
+        found->second.limit(deadlines_.now());
+    else if (spec::queue::declare_ok counts; method == counts.id && decode(arguments, counts))
+        found->second.on_answer(counts, deadlines_.now());
+    else
+        return;
     advance_commit_waits();
 }
 

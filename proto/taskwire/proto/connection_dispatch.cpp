@@ -40,8 +40,8 @@ void connection::on_method_frame(const frame& in) {
             reply_code::command_invalid, errc::unknown_method,
             "method " + std::to_string(id.class_id) + "," + std::to_string(id.method_number), id);
 
-    if (id == spec::queue::declare_ok::id)
-        on_queue_counts(in.channel, arguments);
+    if (!commit_waits_.empty())
+        on_commit_wait_reply(in.channel, id, arguments);
     if (in.channel != 0 && state_ == connection_state::closing)
         return on_method_while_closing(in.channel, id);
     auto* where = channels_.at(in.channel);

@@ -41,7 +41,8 @@ void log(completion_queue& queue, log_level level, std::string_view what, std::s
         return;
     auto who = printable(part.empty() ? all.who : all.who + " " + std::string{part});
     queue.push([&all, level, text = printable(what), who = std::move(who)] {
-        all.on_log(level, text, who);
+        if (all.on_log) // a loop_client's destructor removes it
+            all.on_log(level, text, who);
     });
 }
 

@@ -2,6 +2,7 @@
 
 #include <cstddef>
 #include <memory>
+#include <set>
 #include <string>
 #include <string_view>
 #include <unordered_map>
@@ -41,6 +42,7 @@ struct records {
 
     counters counted; ///< but for those "at present", which the session knows
     kept_names names;
+    std::set<std::string> warned_queues; ///< in which a close has cost unseen messages an attempt
     log_callback on_log;
     std::string who; ///< the present connection, for the log
 };

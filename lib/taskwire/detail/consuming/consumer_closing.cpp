@@ -1,5 +1,5 @@
-// The part of consumer_core that ends a consumer, for all three APIs. The settlements that it has
-// sent are the machine's concern: see proto/connection_closing.cpp.
+// The part of consumer_core that carries out `plan_ending`, for all three APIs. The settlements
+// that it has sent are the machine's concern: see proto/connection_closing.cpp.
 #include <taskwire/detail/consuming/consumer_core.hpp>
 
 #include <taskwire/detail/consuming/handler_pool.hpp>
@@ -50,34 +50,57 @@ void consumer_core::release(std::shared_ptr<void> held) {
     close(0, std::move(done));
 }
 
-/// A consumer with a large prefetch stays, because its cancel is the barrier for the last
-/// settlements. So does one whose standby must not overtake it.
-void consumer_core::wind_down() {
-    const bool stays = prefetches(proto::pending_settlements::forwarded_max + 1) ||
-                       options().on_close == on_close::keep_order ||
-                       declared_.has_single_active_consumer;
-    if (options().no_ack || !stays)
-        stop(0, [](const failure&) {});
+bool consumer_core::has_free_requeue() const {
+    return server_version(channel_->owner().server_properties()) >= std::array{4U, 3U, 0U};
 }
 
-/// Before RabbitMQ 4.3 every way back to a quorum queue counts as a failure.
-void consumer_core::requeue_unseen() {
-    session& connection = channel_->owner();
-    if (!options().no_ack && !position_.is_likely(what_.arguments) &&
-        server_version(connection.server_properties()) >= std::array{4U, 3U, 0U})
-        connection.requeue_unseen(channel_->id(), tags_.seen, may_cancel_to_requeue());
-}
-
-/// AMQP has no harmless way to ask whether a queue has a single active consumer.
-bool consumer_core::may_cancel_to_requeue() const {
-    if (options().on_close != on_close::automatic)
-        return options().on_close == on_close::keep_attempts;
-    if (declared_.is_known)
-        return !declared_.has_single_active_consumer;
+consumer_ending consumer_core::ending() const {
     // Deliveries that are still on their way have probably failed as often as the last one.
     const bool expects_failed =
         tags_.failed != 0 && tags_.failed == tags_.received && prefetches(2);
-    return tags_.failed > tags_.seen || expects_failed;
+    return plan_ending(options(),
+                       {.declared = declared_,
+                        .is_certainly_stream = is_certainly_stream(),
+                        .is_likely_stream = position_.is_likely(what_.arguments),
+                        .has_free_requeue = has_free_requeue(),
+                        .has_endangered_delivery = tags_.failed > tags_.seen || expects_failed});
+}
+
+void consumer_core::wind_down() {
+    if (ending().may_cancel_early)
+        stop(0, [](const failure&) {});
+}
+
+/// A consumer that stays subscribed drops what still arrives, and the close returns that.
+void consumer_core::stop_for_drain(close_callback done) {
+    if (ended_ || !life_.is(state::consuming))
+        return stop(0, std::move(done));
+    if (!ending().keeps_order) {
+        channel_->owner().expect_crossing_deliveries(channel_->id());
+        return stop(0, std::move(done));
+    }
+    life_.want(aim::end);
+    end({errc::cancelled});
+    done({});
+}
+
+/// A delivery that may be from a stream is left unsettled until the channel closes.
+void consumer_core::give_back(const delivery& message) {
+    if (options().no_ack || may_be_from_stream(message.redelivered()) || is_stale(message))
+        return;
+    if (!leaves_requeues_to_close())
+        settle(message.channel(), spec::basic::nack{message.delivery_tag(), false, true});
+    if (has_counted_attempts(message) && (leaves_requeues_to_close() || !has_free_requeue()))
+        warn_of_spent_attempt();
+}
+
+void consumer_core::on_channel_closing() {
+    if (const auto unseen = ending().unseen; unseen != unseen_deliveries::leave)
+        channel_->owner().requeue_unseen(channel_->id(), tags_.seen,
+                                         unseen == unseen_deliveries::cancel_and_requeue);
+    if (tags_.counted > tags_.seen && !options().no_ack &&
+        !is_stale({channel_->id(), tags_.counted}))
+        warn_of_spent_attempt();
 }
 
 } // namespace taskwire::detail

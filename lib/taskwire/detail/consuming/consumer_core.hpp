@@ -14,7 +14,7 @@
 #include <taskwire/detail/async/handle.hpp>
 #include <taskwire/detail/async/waiters.hpp>
 #include <taskwire/detail/consuming/any_handler.hpp>
-#include <taskwire/detail/consuming/declared_queue.hpp>
+#include <taskwire/detail/consuming/consumer_ending.hpp>
 #include <taskwire/detail/session/connection_core.hpp>
 #include <taskwire/message.hpp>
 #include <taskwire/proto/stream_position.hpp>
@@ -141,8 +141,14 @@ class consumer_core : public std::enable_shared_from_this<consumer_core> {
     void wind_down();
     /// For an owner that takes deliveries ahead of the program.
     void set_last_seen_tag(std::uint64_t tag) { tags_.seen = tag; }
-    /// Before the channel closes: returns the deliveries that the program has not taken.
-    void requeue_unseen();
+    /// Takes no further deliveries, like `stop`, but without a cancel if that keeps the order.
+    void stop_for_drain(close_callback done);
+    /// It has ended but is still subscribed, so a requeued message would only come back to it.
+    bool leaves_requeues_to_close() const { return ended_ && life_.is(state::consuming); }
+    /// Returns a delivery that was taken, but that no handler has seen.
+    void give_back(const delivery& message);
+    /// Deals with the deliveries that the program has not taken.
+    void on_channel_closing();
     void drain(const drain_request& request, operation_id operation, close_callback done);
     /// Closes the channel.
     void close(operation_id operation, close_callback done);
@@ -169,7 +175,8 @@ class consumer_core : public std::enable_shared_from_this<consumer_core> {
         std::uint64_t seen = 0; ///< taken by the program
         /// `seen` at the last call of pause, resume or set_prefetch.
         std::uint64_t seen_at_change = 0;
-        std::uint64_t failed = 0; ///< with `tolerated_failure_count` failures or more
+        std::uint64_t counted = 0; ///< see `has_counted_attempts`
+        std::uint64_t failed = 0;  ///< with `tolerated_failure_count` failures or more
     };
     /// What stays the same while a consumer is stalled.
     struct progress {
@@ -178,15 +185,15 @@ class consumer_core : public std::enable_shared_from_this<consumer_core> {
         friend bool operator==(const progress&, const progress&) = default;
     };
 
-    /// See `on_close::automatic`. So few attempts take seconds of the time that `retry_pause`
-    /// gives.
-    static constexpr std::uint64_t tolerated_failure_count = 5;
-
     // consumer_closing.cpp
-    bool may_cancel_to_requeue() const;
+    bool has_free_requeue() const;
+    consumer_ending ending() const;
 
     // consumer_warnings.cpp
+    static bool has_counted_attempts(const delivery& message);
     void note_redelivery(const delivery& message);
+    void warn_of_spent_attempt();
+    void warn_of_loss(const std::string& warning);
     void watch_for_stall();
 
     proto::subscription_rules rules() const;

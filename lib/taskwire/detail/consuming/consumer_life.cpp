@@ -155,9 +155,9 @@ std::string consumer_core::fresh_tag() {
 void consumer_core::note_declaration() {
     if (keeper_.topology != nullptr)
         declared_ = declared_queue{*keeper_.topology, what_.queue};
-    channel_->owner().set_quorum_possible(channel_->id(),
-                                          declared_.may_be_quorum && !is_certainly_stream() &&
-                                              options().on_close != on_close::plain);
+    const auto plan = ending();
+    channel_->owner().set_quorum_possible(channel_->id(), plan.awaits_commit);
+    channel_->owner().set_close_barrier(channel_->id(), plan.barrier);
 }
 
 /// Only a quorum queue has a delivery limit; in another, the counts of a message are copies.
@@ -239,6 +239,7 @@ bool consumer_core::may_overlap() const {
 /// queue would end with the old one.
 /// *Source*: RabbitMQ, rabbit_channel.erl, consumer_prefetch.
 void consumer_core::replace() {
+    channel_->owner().expect_crossing_deliveries(channel_->id());
     replaced_tag_ = std::exchange(consumer_tag_, {});
     channel_->attach(consumer_tag_, shared_from_this()); // in case the broker cancels the old one
     consume(0, [](const failure&) {});

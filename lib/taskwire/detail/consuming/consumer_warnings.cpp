@@ -16,8 +16,16 @@ constexpr std::chrono::seconds stall_time{60};
 
 } // namespace
 
+/// Only a quorum queue counts the attempts of a message.
+bool consumer_core::has_counted_attempts(const delivery& message) {
+    return message.redelivered() &&
+           (message.delivery_count() != 0 || message.acquired_count() != 0);
+}
+
 /// A count above the default limit shows that the queue has another one.
 void consumer_core::note_redelivery(const delivery& message) {
+    if (has_counted_attempts(message))
+        tags_.counted = message.delivery_tag();
     const auto failure_count = message.delivery_count();
     if (failure_count >= tolerated_failure_count)
         tags_.failed = message.delivery_tag();
@@ -25,12 +33,28 @@ void consumer_core::note_redelivery(const delivery& message) {
         !declared_.may_be_quorum || declared_.handles_delivery_limit ||
         std::exchange(has_warned_of_limit_, true))
         return;
+    warn_of_loss("a message has been requeued " + std::to_string(failure_count) +
+                 " times; if the queue has RabbitMQ 4's default delivery limit of " +
+                 std::to_string(default_delivery_limit) +
+                 " and no dead-letter exchange, it will soon discard the message; give the "
+                 "queue a policy with dead-letter-exchange or a higher delivery-limit");
+}
+
+/// A client warns once for each queue, because a program may open a consumer for every message.
+void consumer_core::warn_of_spent_attempt() {
+    if (!declared_.may_be_quorum || declared_.has_no_delivery_limit ||
+        !queue_->records().warned_queues.insert(queue_name()).second)
+        return;
+    const bool can_keep_attempts = has_free_requeue() && !ending().keeps_order;
+    warn_of_loss(std::string{"closing the consumer costs an attempt of redelivered messages that "
+                             "the program never saw, and a delivery limit can discard them; "} +
+                 (can_keep_attempts ? "set on_close::keep_attempts" : "lower prefetch_count") +
+                 ", or give the queue a dead-letter exchange");
+}
+
+/// A message is at stake, so without a log the warning goes to stderr.
+void consumer_core::warn_of_loss(const std::string& warning) {
     const auto source = "queue " + queue_name();
-    const auto warning = "a message has been requeued " + std::to_string(failure_count) +
-                         " times; if the queue has RabbitMQ 4's default delivery limit of " +
-                         std::to_string(default_delivery_limit) +
-                         " and no dead-letter exchange, it will soon discard the message; give the "
-                         "queue a policy with dead-letter-exchange or a higher delivery-limit";
     if (queue_->records().on_log)
         log(*queue_, log_level::warning, warning, source);
     else

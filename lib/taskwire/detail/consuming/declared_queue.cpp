@@ -16,6 +16,7 @@ declared_queue::declared_queue(const proto::topology& topology, std::string_view
     has_single_active_consumer = arguments.get<bool>("x-single-active-consumer").value_or(false);
     handles_delivery_limit =
         arguments.find("x-delivery-limit") || arguments.find("x-dead-letter-exchange");
+    has_no_delivery_limit = arguments.get<std::int64_t>("x-delivery-limit").value_or(0) < 0;
     consumer_timeout = arguments.get<std::chrono::milliseconds>("x-consumer-timeout");
 }
 

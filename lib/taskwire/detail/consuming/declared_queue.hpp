@@ -20,6 +20,7 @@ struct declared_queue {
     bool may_be_stream = true;
     bool has_single_active_consumer = false;
     bool handles_delivery_limit = false; ///< it sets a limit or a dead-letter exchange
+    bool has_no_delivery_limit = false;
     std::optional<std::chrono::milliseconds> consumer_timeout;
 };
 

@@ -92,6 +92,8 @@ void failed_deliveries::on_success(bool is_redelivered) {
 
 /// RabbitMQ 4.3 counts a reject as a failure, but not a nack.
 bool failed_deliveries::requeue(delivery_id message) {
+    if (consumer_->leaves_requeues_to_close())
+        return !consumer_->is_stale(message);
     const auto [channel, tag] = message;
     const auto result = options_.on_throw == on_throw::requeue_uncounted
                             ? consumer_->settle(channel, spec::basic::nack{tag, false, true})
@@ -109,8 +111,9 @@ void failed_deliveries::requeue_due() {
         if (each.is_brought_forward && early_retries_ < options_.deferred_count_max)
             ++early_retries_;
     }
-    std::erase_if(held_,
-                  [this](const held_delivery& each) { return consumer_->is_stale(each.id); });
+    std::erase_if(held_, [&](const held_delivery& each) {
+        return each.due <= due_by || consumer_->is_stale(each.id);
+    });
     arm_timer();
 }
 

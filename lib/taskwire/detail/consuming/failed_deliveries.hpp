@@ -34,7 +34,7 @@ class failed_deliveries : public std::enable_shared_from_this<failed_deliveries>
     bool try_defer(const delivery_attempt& attempt, bool was_early_retry);
     /// Requeues a delivery after its pause, without deferring it.
     void hold(const delivery_attempt& attempt);
-    /// Requeues a delivery now. False if it is stale.
+    /// Requeues a delivery now, unless the close has to. False if it is stale.
     bool requeue(delivery_id message);
     /// Requeues those that are due, or all if the consumer has ended, and forgets stale ones.
     void requeue_due();

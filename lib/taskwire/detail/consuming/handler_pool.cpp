@@ -88,7 +88,7 @@ asio::awaitable<void> handler_pool::loop(place& mine) {
         if (has_started)
             failed_->on_success(task.redelivered());
         if (!has_started)
-            give_back(task);
+            consumer().give_back(task);
         else if (!handler_.replies())
             acknowledge(task);
         else if (answer.body.size() <= accepted_reply_size_)
@@ -107,10 +107,10 @@ bool handler_pool::returns_unstarted() const {
            !consumer().options().no_ack;
 }
 
-/// After basic.cancel, so that they go to other consumers.
+/// After the consumer has stopped, so that they go to other consumers.
 void handler_pool::return_unstarted() {
     while (returns_unstarted() && consumer().has_ready())
-        give_back(consumer().take());
+        consumer().give_back(consumer().take());
 }
 
 /// Ends the waits that have become pointless.
@@ -163,7 +163,7 @@ bool handler_pool::cancel(operation_id operation) {
 void handler_pool::begin_drain() {
     if (std::exchange(is_draining_, true) || loops_left_ == 0)
         return;
-    consumer().stop(0, [weak = weak_from_this()](const failure&) {
+    consumer().stop_for_drain([weak = weak_from_this()](const failure&) {
         if (const auto self = weak.lock())
             self->return_unstarted(); // those that were on their way
     });

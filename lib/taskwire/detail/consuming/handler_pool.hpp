@@ -70,7 +70,6 @@ class handler_pool : public std::enable_shared_from_this<handler_pool> {
     template <class Method>
     bool settle(delivery_id task, const Method& method);
     void acknowledge(const delivery& task);
-    void give_back(const delivery& task);
     asio::awaitable<void> on_thrown(place& mine, const delivery& task, std::string why);
     asio::awaitable<bool> is_from_stream(place& mine, const delivery& task);
     asio::awaitable<void> pause(place& mine, const delivery& task, std::chrono::milliseconds time);

@@ -51,13 +51,6 @@ void handler_pool::acknowledge(const delivery& task) {
     settle(task, spec::basic::ack{task.delivery_tag()});
 }
 
-/// Requeues a delivery that no handler has seen. A delivery that may be from a stream is left
-/// unsettled until the channel closes.
-void handler_pool::give_back(const delivery& task) {
-    if (!consumer().options().no_ack && !consumer().may_be_from_stream(task.redelivered()))
-        consumer().settle(task.channel(), spec::basic::nack{task.delivery_tag(), false, true});
-}
-
 // --- handlers that throw
 
 /// A stream keeps its messages, and RabbitMQ 3.10 closes the connection if one is rejected.

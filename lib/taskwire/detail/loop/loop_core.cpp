@@ -190,6 +190,7 @@ void loop_core::close(std::chrono::milliseconds drain_timeout) {
 
 void loop_core::shut_down(std::chrono::milliseconds drain_timeout) {
     is_loop_gone_ = true;
+    client_->queue().records().on_log = nullptr; // a warning of lost attempts then goes to stderr
     client_->limit_commit_wait(deadline_after(drain_timeout));
     close(drain_timeout);
     client_->wait_closed(0, [this](const failure&) { thread_.stop(); });

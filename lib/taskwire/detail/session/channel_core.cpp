@@ -145,7 +145,7 @@ void channel_core::on_last_write() {
 /// Only consumers without acknowledgements share a channel, and those have nothing to requeue.
 void channel_core::on_closing() {
     if (!consumers_.empty())
-        consumers_.begin()->second->requeue_unseen();
+        consumers_.begin()->second->on_channel_closing();
 }
 
 void channel_core::on_closed(std::shared_ptr<const close_reason> reason) {

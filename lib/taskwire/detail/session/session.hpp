@@ -75,6 +75,12 @@ class session final : public connection_core, public std::enable_shared_from_thi
     void set_quorum_possible(proto::channel_id where, bool is_possible) {
         machine_.set_quorum_possible(where, is_possible);
     }
+    void set_close_barrier(proto::channel_id where, proto::close_barrier barrier) {
+        machine_.set_close_barrier(where, barrier);
+    }
+    void expect_crossing_deliveries(proto::channel_id where) {
+        machine_.expect_crossing_deliveries(where);
+    }
     /// Only for `channel_core::on_closing`: the close writes what this queues.
     void requeue_unseen(proto::channel_id where, std::uint64_t last_seen_tag, bool may_cancel) {
         machine_.requeue_unseen(where, last_seen_tag, may_cancel, now());

@@ -1,0 +1,51 @@
+#pragma once
+
+#include <cstdint>
+
+#include <taskwire/consumer_options.hpp>
+#include <taskwire/detail/consuming/declared_queue.hpp>
+#include <taskwire/proto/channel.hpp>
+
+namespace taskwire::detail {
+
+/// What a consumer knows of its queue and its broker.
+struct queue_facts {
+    declared_queue declared{};
+    bool is_certainly_stream = false;
+    bool is_likely_stream = false;
+    bool has_free_requeue = false; ///< the broker does not count a nack as an attempt
+    /// A delivery that the program has not seen has lost `tolerated_failure_count` attempts.
+    bool has_endangered_delivery = false;
+};
+
+/// How many attempts a message may lose for the sake of an order that nobody has asked for. Five
+/// cost only about 5 s of the ten minutes for which `retry_pause` retries a message.
+inline constexpr std::uint64_t tolerated_failure_count = 5;
+
+/// What a close does with the deliveries that the program has not seen.
+enum class unseen_deliveries : std::uint8_t {
+    leave,                ///< the broker takes them back in order; a quorum queue counts an attempt
+    requeue_if_cancelled, ///< keeps their attempts if the consumer is cancelled anyway
+    cancel_and_requeue,
+};
+
+/// The steps by which a consumer ends, in a close, a drain or a destructor.
+struct consumer_ending {
+    /// It is never cancelled, so that a standby takes over only when the channel has closed.
+    bool keeps_order = false;
+    /// It can be cancelled well before the close, without costing the close a wait or the order.
+    bool may_cancel_early = false;
+    /// The close may wait until the queue has committed the last settlements.
+    bool awaits_commit = false;
+    proto::close_barrier barrier = proto::close_barrier::cancel;
+    unseen_deliveries unseen = unseen_deliveries::leave;
+};
+
+/// Decides how a consumer ends. Where aims conflict, this is their order:
+/// 1. lose no message, as to a delivery limit;
+/// 2. keep an order that the program has asked for or declared;
+/// 3. repeat no finished message;
+/// 4. be quick.
+consumer_ending plan_ending(const consumer_options& options, const queue_facts& queue);
+
+} // namespace taskwire::detail
