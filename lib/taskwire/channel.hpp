@@ -100,7 +100,7 @@ class channel {
     auto publish(const spec::basic::publish& method, const spec::basic::properties& properties,
                  Body&& body, Token&& token) const;
 
-    /// Completes with (error) when the channel has closed.
+    /// Completes with (error) when the channel has closed. It fails like `connection::close`.
     asio::awaitable<void> close() const;
     template <class Token = asio::use_awaitable_t<>>
     auto close(Token&& token) const;

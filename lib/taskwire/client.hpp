@@ -101,7 +101,7 @@ class client : public detail::settling<client> {
     void reconnect_now() const;
 
     /// Closes in good order and for good. It first submits the pending tasks of its work queues,
-    /// and fails if one of them does. Completes with (error).
+    /// and fails if one of them does, or like `connection::close`. Completes with (error).
     asio::awaitable<void> close() const;
     template <class Token = asio::use_awaitable_t<>>
     auto close(Token&& token) const;

@@ -123,7 +123,7 @@ class consumer : public detail::settling<consumer> {
     auto cancel(Token&& token) const;
 
     /// Closes the channel; unacknowledged deliveries go back to the queue: see `on_close`.
-    /// Completes with (error).
+    /// Completes with (error), like `connection::close`.
     asio::awaitable<void> close() const;
     template <class Token = asio::use_awaitable_t<>>
     auto close(Token&& token) const {

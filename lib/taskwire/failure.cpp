@@ -35,6 +35,12 @@ failure detail::failure_with(std::error_code code, std::string text) {
             std::make_shared<const close_reason>(close_reason{code, std::move(text), false, {}})};
 }
 
+failure detail::close_outcome(const std::shared_ptr<const close_reason>& reason) {
+    if (reason && proto::has_unread_acknowledgements(*reason))
+        return {reason->code, reason};
+    return {};
+}
+
 std::string detail::what_of(const std::exception_ptr& thrown) {
     try {
         std::rethrow_exception(thrown);

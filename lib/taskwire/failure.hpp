@@ -50,6 +50,9 @@ namespace detail {
 std::exception_ptr to_exception(const failure& what);
 /// A failure with a text of ours.
 failure failure_with(std::error_code code, std::string text);
+/// What a `close` reports once its channel or connection has ended for this reason, which may be
+/// null. It fails only if acknowledgements were left unread.
+failure close_outcome(const std::shared_ptr<const close_reason>& reason);
 /// True if a request has failed only because the broker or the queue is unavailable.
 bool is_outage(const failure& answer);
 /// The text of an exception of any type.

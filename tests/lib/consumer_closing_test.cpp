@@ -1,5 +1,7 @@
 #include <doctest/doctest.h>
 
+#include <asio/detached.hpp>
+
 #include "recovering.hpp"
 
 using namespace taskwire;
@@ -26,5 +28,30 @@ TEST_SUITE("consumer") {
         CHECK(failure_of(std::move(next)).code() == errc::channel_closed);
         if (closed.valid())
             take(std::move(closed));
+    }
+
+    TEST_CASE("a close fails if a blocked broker has not read the last acknowledgements") {
+        recovering with;
+        const auto from = with.consume("jobs");
+        with.deliver(1, "task");
+        with.far.send(0, spec::connection::blocked{"low on memory"});
+        take(from.ack(take(from.next(use_future)), use_future));
+        std::future<void> closed;
+        SUBCASE("of the consumer") {
+            closed = from.close(use_future);
+        }
+        SUBCASE("of the client") {
+            closed = with.near.close(use_future);
+        }
+        SUBCASE("of a drain") {
+            closed = from.run([](const delivery&) {}, {}, use_future);
+            from.drain(asio::detached);
+            with.far.expect<spec::basic::ack>();
+            with.far.expect<spec::basic::cancel>();
+            with.far.send(1, spec::basic::cancel_ok{"ctag"});
+        }
+        const auto fault = failure_of(std::move(closed));
+        CHECK(fault.code() == errc::close_timed_out);
+        CHECK(std::string_view{fault.what()}.find("acknowledgements") != std::string_view::npos);
     }
 }

@@ -1,5 +1,7 @@
 #include <doctest/doctest.h>
 
+#include <taskwire/proto/refusal.hpp>
+
 #include "consuming.hpp"
 
 using namespace taskwire;
@@ -257,6 +259,39 @@ TEST_CASE("the credit that was unused at a cancel holds a later settlement back"
     CHECK(holds_back(0, 500));
     CHECK_FALSE(holds_back(32, 0));
     CHECK_FALSE(holds_back(250, 219));
+}
+
+TEST_CASE("a close that times out says whether a blocked broker has left acknowledgements unread") {
+    using namespace std::chrono_literals;
+    const auto blocked = method(0, spec::connection::blocked{"memory"});
+    auto talk = acknowledged(1);
+    const auto close = [](world& w) { w.close(); };
+    const auto begin_close = [&] {
+        talk.client(close).expect(connection_bye).event("channel_closed 1.1 ...");
+    };
+    bool is_unread = true;
+    SUBCASE("in the second before the block") {
+        talk.pass(1s).server(blocked).event("blocked ...");
+        begin_close();
+    }
+    SUBCASE("also if the notice crosses the close") {
+        begin_close();
+        talk.server(blocked);
+    }
+    SUBCASE("but not earlier") {
+        is_unread = false;
+        talk.pass(1001ms).server(blocked).event("blocked ...");
+        begin_close();
+    }
+    SUBCASE("or without a block") {
+        is_unread = false;
+        begin_close();
+    }
+    talk.pass(5s).event("closed ...");
+    talk.check([is_unread](world& w) {
+        CHECK(proto::has_unread_acknowledgements(w.machine.reason_of({})) == is_unread);
+    });
+    talk.replay_once();
 }
 
 TEST_CASE("unseen deliveries go back in one nack, behind the cancel and the seen ones") {

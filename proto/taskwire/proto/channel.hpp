@@ -122,6 +122,8 @@ class channel {
     std::string held_settlements; ///< as frames: see must_hold_settlements
     /// When its last settlement or basic.consume was written; `never` while one waits for that.
     time_point active_at = time_point::min();
+    /// The same for its last settlement that was no requeue.
+    time_point acknowledged_at = time_point::min();
 
     bool accepts_commands() const {
         return state == channel_state::open || state == channel_state::opening ||

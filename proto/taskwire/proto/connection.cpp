@@ -46,8 +46,10 @@ void connection::sent(std::size_t size, time_point now) {
         unread_replies_.all_sent();
         unread_settlements_.all_sent();
         for (const channel_id each : active_channels_)
-            if (auto* found = channels_.find(each))
+            if (auto* found = channels_.find(each)) {
                 found->active_at = now;
+                found->acknowledged_at = std::min(found->acknowledged_at, now);
+            }
         active_channels_.clear();
     } else {
         unread_replies_.sent(size);
@@ -263,8 +265,7 @@ void connection::on_deadline(time_point now) {
         if (!deadlines_.phase_is_late())
             return;
         if (!reason_.code)
-            reason_ = {
-                errc::close_timed_out, "the broker did not answer connection.close", false, {}};
+            reason_ = close_timeout_reason(spec::connection::close::name, acknowledged_at_);
         return hang_up(std::exchange(reason_, {}));
     case connection_state::open:
         expire_requests();
@@ -328,8 +329,8 @@ void connection::expire_closing_channels() {
         if (where == nullptr || where->state != channel_state::closing || where->reported)
             continue;
         if (!where->reason.code)
-            where->reason = {
-                errc::close_timed_out, "the broker did not answer channel.close", false, {}};
+            where->reason =
+                close_timeout_reason(spec::channel::close::name, where->acknowledged_at);
         dying_.push_back(where->id);
     }
 }

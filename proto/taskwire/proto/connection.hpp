@@ -165,7 +165,7 @@ class connection {
     std::uint32_t frame_max() const { return terms_.frame_max; } ///< bytes; 0: no limit
     std::chrono::seconds heartbeat() const { return deadlines_.heartbeat(); }
     const table& server_properties() const { return server_.properties; }
-    bool blocked() const { return blocked_; }
+    bool blocked() const { return blocked_at_ != never; }
     std::size_t queued_bytes() const { return output_.queued(); }
     std::uint64_t next_epoch() const { return channels_.next_epoch(); }
     /// Why that channel, or else the connection, is ending; without a code it is not.
@@ -269,6 +269,7 @@ class connection {
     void close_with_error(reply_code code, std::string_view text, method_id blamed,
                           close_reason why);
     void await_close_ok(close_reason why);
+    close_reason close_timeout_reason(std::string_view method, time_point acknowledged_at) const;
 
     // connection_receiving.cpp: large bodies, received into memory of their own
     bool begin_bulk();
@@ -280,6 +281,7 @@ class connection {
     void on_connection_method(const spec::method_info& info, std::string_view arguments);
     void on_start(const spec::connection::start& method);
     void on_tune(const spec::connection::tune& method);
+    void note_block(method_id method);
     void on_peer_close(const spec::connection::close& method);
     request_id find_request(method_id blamed) const;
     void send_start_ok(std::string_view mechanism, std::string_view response);
@@ -314,6 +316,13 @@ class connection {
     [[nodiscard]] std::error_code settle(channel& where, const Method& method, bool multiple);
     template <class Method>
     void write_settlement(channel& where, const Method& method);
+    template <class Method>
+    static bool is_requeue(const Method& settlement) {
+        if constexpr (requires { settlement.requeue; })
+            return settlement.requeue;
+        else
+            return false;
+    }
     void release_settlements(channel& where);
     void send_next_request(channel& where);
     void note_sent(channel& where, const pending_request& request);
@@ -337,7 +346,8 @@ class connection {
     close_reason reason_;
     request_id cause_ = 0; ///< the request for which the peer closed the connection
     bool closed_reported_ = false;
-    bool blocked_ = false;
+    time_point blocked_at_ = never;
+    time_point acknowledged_at_ = time_point::min(); ///< on any channel; set by `close`
     server server_;
     std::size_t login_size_ = 0; ///< bytes of start-ok
     terms terms_;
@@ -441,6 +451,8 @@ template <class Method>
 void connection::write_settlement(channel& where, const Method& method) {
     where.count_settlement();
     note_activity(where);
+    if (!is_requeue(method) && where.mode != channel_mode::transaction)
+        where.acknowledged_at = never;
     if (!where.must_hold_settlements())
         return write(where.id.number, method);
     const auto arguments = wire::measure(method).size;

@@ -179,6 +179,9 @@ void connection::close(time_point now) {
     case connection_state::closed:
         return;
     case connection_state::open:
+        channels_.for_each([this](const channel& each) {
+            acknowledged_at_ = std::max(acknowledged_at_, each.acknowledged_at);
+        });
         flush_channels();
         if (flushing_.empty())
             write(0, spec::connection::close{success_code, goodbye});
@@ -236,6 +239,19 @@ void connection::await_close_ok(close_reason why) {
     reason_ = std::move(why);
     state_ = connection_state::closing;
     deadlines_.begin_phase(saturating_cast(options_.close_timeout));
+}
+
+/// A blocked broker reads nothing. It has stopped reading a little before its notice arrives.
+close_reason connection::close_timeout_reason(std::string_view method,
+                                              time_point acknowledged_at) const {
+    constexpr std::chrono::seconds notice_time{1};
+    if (!blocked() || saturating_add(acknowledged_at, notice_time) < blocked_at_)
+        return {
+            errc::close_timed_out, "the broker did not answer " + std::string{method}, false, {}};
+    return {errc::close_timed_out,
+            "a resource alarm keeps the broker from reading the last acknowledgements, so their "
+            "messages may be delivered again; publish on another connection to avoid this",
+            false, spec::basic::ack::id};
 }
 
 } // namespace taskwire::proto

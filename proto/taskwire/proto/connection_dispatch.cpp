@@ -49,6 +49,8 @@ void connection::on_method_frame(const frame& in) {
                                          : channel_legality(channels_.state_of(in.channel), *info);
     switch (verdict) {
     case legality::discard:
+        if (in.channel == 0) // a block explains why a close gets no answer
+            note_block(id);
         return;
     case legality::command_invalid:
         return violate(reply_code::command_invalid, errc::unexpected_method, info->name, id);

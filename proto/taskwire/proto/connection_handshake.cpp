@@ -69,17 +69,24 @@ void connection::on_connection_method(const spec::method_info& info, std::string
         return die(std::exchange(reason_, {}));
     case c::blocked::id.packed():
         if (c::blocked method; decode(arguments, method)) {
-            blocked_ = true;
+            note_block(info.id);
             event_ = event::blocked{method.reason};
         }
         return;
     case c::unblocked::id.packed():
-        blocked_ = false;
+        note_block(info.id);
         event_ = event::unblocked{};
         return;
     default:
         return on_reply(root_, info.id, arguments, nullptr);
     }
+}
+
+void connection::note_block(method_id method) {
+    if (method == spec::connection::blocked::id)
+        blocked_at_ = std::min(blocked_at_, deadlines_.now());
+    else if (method == spec::connection::unblocked::id)
+        blocked_at_ = never;
 }
 
 void connection::on_start(const spec::connection::start& method) {

@@ -93,6 +93,10 @@ bool may_pass_when_restoring(const close_reason& why) {
            is_away_answer(why);
 }
 
+bool has_unread_acknowledgements(const close_reason& why) {
+    return why.code == errc::close_timed_out && why.method == spec::basic::ack::id;
+}
+
 /// Long names can push the backend's own words out of the text.
 bool is_token_expired(const close_reason& why) {
     return why.code == reply_code::access_refused &&

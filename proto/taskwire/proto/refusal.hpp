@@ -40,6 +40,9 @@ bool may_pass_when_restoring(const close_reason& why);
 /// connection instead.
 bool is_token_expired(const close_reason& why);
 
+/// Has a close timed out while a blocked broker had acknowledgements left to read?
+bool has_unread_acknowledgements(const close_reason& why);
+
 /// Did the broker end the connection because of a method that we sent? The same method would end
 /// the next one, too.
 bool is_blamed_on_us(const close_reason& why);

@@ -199,8 +199,8 @@ void handler_pool::on_loop_ended() {
 /// lost channel is no error, here as at any other time.
 void handler_pool::close_channel() {
     drain_timer_.cancel();
-    consumer().close(0, [self = shared_from_this()](const failure&) {
-        if (!self->consumer().belongs_to_client())
+    consumer().close(0, [self = shared_from_this()](const failure& unread) {
+        if (unread || !self->consumer().belongs_to_client())
             self->note_end(self->consumer().channel()->closed_failure());
         self->consumer().run_by({});
         self->done_(self->result_);

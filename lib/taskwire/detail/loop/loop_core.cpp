@@ -50,6 +50,8 @@ void loop_core::start(close_callback on_closed) {
     client_->wait_closed(0, [this](const failure& ending) {
         if (ending.reason->code)
             end_reason_ = {ending.reason->code, ending.reason};
+        else if (!end_reason_)
+            end_reason_ = client_->close_failure();
         is_disconnected_ = true;
         continue_closing();
     });

@@ -300,12 +300,19 @@ void client_core::retry_now() {
 void client_core::close(operation_id operation, close_callback done) {
     if (done)
         wait_closed(operation, [this, done = std::move(done)](const failure& what) mutable {
-            done(what || !unfinished_ ? what : std::exchange(unfinished_, {}));
+            if (!what && unfinished_)
+                return done(std::exchange(unfinished_, {}));
+            const auto unread = close_failure();
+            done(what || !unread ? what : unread);
         });
     closing_ = operation;
     closing_waiters_.complete_all({});
     if (close_delays_.empty())
         drive(recovery_event::stop{});
+}
+
+failure client_core::close_failure() const {
+    return session_ ? close_outcome(session_->reason()) : failure{};
 }
 
 void client_core::limit_commit_wait(time_point deadline) const {

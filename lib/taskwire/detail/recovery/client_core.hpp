@@ -76,6 +76,8 @@ class client_core : public std::enable_shared_from_this<client_core> {
     /// Ends the pause of recovery, if there is one.
     void retry_now();
     void close(operation_id operation, close_callback done);
+    /// The `close_outcome` of the last connection.
+    failure close_failure() const;
     void limit_commit_wait(time_point deadline) const;
     /// The last handle is gone.
     void release(const std::shared_ptr<void>& /*held*/) { close(0, {}); }

@@ -162,7 +162,7 @@ void channel_core::on_closed(std::shared_ptr<const close_reason> reason) {
     for (const auto& [tag, consumer] : std::exchange(consumers_, {}))
         if (notified.insert(consumer.get()).second)
             consumer->on_closed();
-    close_waiters_.complete_all({});
+    close_waiters_.complete_all(close_outcome(reason_));
 }
 
 void try_on_side_channel(session& on, callback<channel_core&> prepare, proto::encoded_method last,

@@ -306,7 +306,10 @@ void session::close_channel(proto::channel_id where) {
 
 void session::close(operation_id operation, close_callback done) {
     if (done)
-        wait_closed(operation, std::move(done));
+        wait_closed(operation, [done = std::move(done)](const failure& ending) mutable {
+            const auto unread = close_outcome(ending.reason);
+            done(unread ? unread : ending);
+        });
     untried_.clear(); // the end of this host must not lead to the next one
     options_.endpoints.resize(std::min(options_.endpoints.size(), endpoint_ + 1));
     if (state_ == state::connecting) {

@@ -118,6 +118,8 @@ class session final : public connection_core, public std::enable_shared_from_thi
     counters read_counters() const;
     time_point last_traffic_at() const { return moved_at_; }
     const proto::connection& machine() const { return machine_; }
+    /// Why the connection has ended; nullptr while it has not.
+    const std::shared_ptr<const close_reason>& reason() const { return reason_; }
     /// The socket is closed, and all waiting handlers were completed.
     bool is_finished() const { return state_ == state::finished; }
     /// The connection has ended or is closing: no request will be answered any more.
