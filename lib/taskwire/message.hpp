@@ -12,6 +12,10 @@
 #include <taskwire/spec.gen.hpp>
 
 namespace taskwire {
+namespace detail {
+class consumer_core;
+struct delivery_attempt;
+} // namespace detail
 
 /// The values of the property `delivery_mode`.
 namespace delivery_mode {
@@ -88,6 +92,9 @@ class TASKWIRE_OWNER delivery {
     [[nodiscard]] delivery clone() const;
 
   private:
+    friend detail::consumer_core;
+    friend detail::delivery_attempt;
+
     void keep(std::string_view consumer_tag, std::string_view exchange,
               std::string_view routing_key, const proto::content& message);
     void encode_and_keep(std::string_view consumer_tag, std::string_view exchange,
@@ -112,6 +119,7 @@ class TASKWIRE_OWNER delivery {
     bool redelivered_ = false;
     std::uint64_t delivery_tag_ = 0;
     proto::channel_id channel_;
+    time_point received_at_{}; ///< by its consumer
     errc headers_fault_{};
 };
 

@@ -48,7 +48,8 @@ struct run_options {
     taskwire::on_throw on_throw = taskwire::on_throw::requeue;
     /// Keeps a delivery that always fails from going round at full speed. It takes a handler's
     /// place meanwhile, unless it is deferred. If this has its default value and deferring is on,
-    /// the pause grows to 50 s after a message's fifth attempt on a quorum queue.
+    /// the pause grows after a message's fifth attempt on a quorum queue, but ends at most 50 s
+    /// after the delivery.
     std::chrono::milliseconds requeue_pause{1'000};
     /// So long after `drain` the channel closes, and all that is unfinished is delivered again.
     std::chrono::milliseconds drain_timeout{30'000};

@@ -25,6 +25,7 @@ add_executable(client_test
     connect_test.cpp
     consumer_cancel_test.cpp
     consumer_closing_test.cpp
+    consumer_retry_test.cpp
     consumer_test.cpp
     login_test.cpp
     loss_test.cpp

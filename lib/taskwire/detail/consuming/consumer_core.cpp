@@ -123,6 +123,7 @@ void consumer_core::on_delivery(const proto::event::delivery& arrived) {
     if (demand_ > 0 && --demand_ == 0) [[unlikely]]
         pause_when_full();
     delivery message{arrived.channel, arrived.method, *arrived.message};
+    message.received_at_ = channel_->owner().last_traffic_at();
     if (position_.is_possible())
         position_.delivered(message.delivery_tag(), message.stream_offset());
     tags_.received = message.delivery_tag();

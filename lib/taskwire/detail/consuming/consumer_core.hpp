@@ -15,6 +15,7 @@
 #include <taskwire/detail/async/waiters.hpp>
 #include <taskwire/detail/consuming/any_handler.hpp>
 #include <taskwire/detail/consuming/consumer_ending.hpp>
+#include <taskwire/detail/consuming/retry_pause.hpp>
 #include <taskwire/detail/session/connection_core.hpp>
 #include <taskwire/message.hpp>
 #include <taskwire/proto/stream_position.hpp>
@@ -134,8 +135,7 @@ class consumer_core : public std::enable_shared_from_this<consumer_core> {
     bool prefetches(std::uint16_t count) const;
     /// May a second basic.consume precede the basic.cancel of the first?
     bool may_overlap() const;
-    /// How far the pause before a retry may grow: half of a known x-consumer-timeout.
-    std::chrono::milliseconds retry_pause_max() const;
+    retry_limits limits_of_retries() const;
 
     /// For a close that follows later: stops deliveries, unless the close may need the consumer.
     void wind_down();

@@ -19,7 +19,7 @@ struct queue_facts {
 };
 
 /// How many attempts a message may lose for the sake of an order that nobody has asked for. Five
-/// cost only about 5 s of the ten minutes for which `retry_pause` retries a message.
+/// cost only about 5 s of the ten minutes for which a failing message is retried.
 inline constexpr std::uint64_t tolerated_failure_count = 5;
 
 /// What a close does with the deliveries that the program has not seen.

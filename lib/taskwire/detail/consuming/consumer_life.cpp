@@ -160,13 +160,12 @@ void consumer_core::note_declaration() {
     channel_->owner().set_close_barrier(channel_->id(), plan.barrier);
 }
 
-/// Only a quorum queue has a delivery limit; in another, the counts of a message are copies.
-std::chrono::milliseconds consumer_core::retry_pause_max() const {
-    using std::chrono::milliseconds;
-    if (!declared_.may_be_quorum)
-        return milliseconds{0};
-    const auto own_timeout = what_.arguments.get<milliseconds>("x-consumer-timeout");
-    return own_timeout.value_or(declared_.consumer_timeout.value_or(milliseconds::max())) / 2;
+/// Before RabbitMQ 4.3 the consumer's own timeout does not replace the queue's.
+retry_limits consumer_core::limits_of_retries() const {
+    auto timeout = what_.arguments.get<std::chrono::milliseconds>("x-consumer-timeout");
+    if (const auto declared = declared_.consumer_timeout)
+        timeout = std::min(*declared, timeout.value_or(*declared));
+    return {.may_be_quorum = declared_.may_be_quorum, .consumer_timeout = timeout};
 }
 
 void consumer_core::stop(operation_id operation, close_callback done) {

@@ -12,8 +12,22 @@ constexpr std::chrono::milliseconds deferral_min{10};
 
 } // namespace
 
-std::chrono::milliseconds failed_deliveries::pause_for(const delivery_attempt& attempt) const {
-    return retry_pause(options_, attempt, consumer_->retry_pause_max());
+time_point failed_deliveries::begin_pause(const delivery_attempt& attempt) {
+    const auto end = earliest_requeue(options_, attempt, consumer_->limits_of_retries(), now());
+    holds_until_ = std::max(holds_until_, end);
+    return end;
+}
+
+failure failed_deliveries::with_remedy(const failure& end) const {
+    auto reason = reason_of(end);
+    const auto cause = proto::interruption_of(reason);
+    if (!was_holding_at_end_ ||
+        (cause != proto::interruption::late && cause != proto::interruption::cancelled))
+        return end;
+    reason.text += " (a failed message was waiting for its retry; put the queue's timeout into "
+                   "the consumer's argument x-consumer-timeout and keep requeue_pause below half "
+                   "of it, or set on_cancel::consume_again)";
+    return {end.code, std::make_shared<const close_reason>(std::move(reason))};
 }
 
 /// Each of the other deferred deliveries can take up one `requeue_pause`. Holding this one for
@@ -24,12 +38,12 @@ bool failed_deliveries::try_defer(const delivery_attempt& attempt, bool was_earl
         return false;
     const auto pauses = static_cast<std::chrono::milliseconds::rep>(2 * held_.size() + 1);
     const auto unit = std::clamp(options_.requeue_pause, deferral_min, deferral_max);
-    const auto shortest = std::max(pause_for(attempt), deferral_min);
-    const auto time = std::min(unit * pauses, deferral_max);
-    const auto earliest = deadline_after(shortest);
+    const auto earliest = std::max(begin_pause(attempt), deadline_after(deferral_min));
+    const auto due = std::min(deadline_after(std::min(unit * pauses, deferral_max)),
+                              latest_requeue(attempt, consumer_->limits_of_retries()));
     const bool uses_prefetch = attempt.consumer_tag == consumer_->consumer_tag();
     add({.id = attempt.id,
-         .due = time > shortest ? deadline_after(time) : earliest,
+         .due = std::max(due, earliest),
          .earliest = earliest,
          .uses_prefetch = uses_prefetch,
          .failed_early_retry = was_early_retry});
@@ -39,7 +53,7 @@ bool failed_deliveries::try_defer(const delivery_attempt& attempt, bool was_earl
 }
 
 void failed_deliveries::hold(const delivery_attempt& attempt) {
-    const auto due = deadline_after(pause_for(attempt));
+    const auto due = begin_pause(attempt);
     add({.id = attempt.id, .due = due, .earliest = due});
 }
 
@@ -48,6 +62,7 @@ bool failed_deliveries::holds(delivery_id message) const {
 }
 
 void failed_deliveries::add(const held_delivery& added) {
+    holds_until_ = std::max(holds_until_, added.due);
     held_.push_back(added);
     if (held_.size() == 1 || added.due < timer_.expiry())
         arm_timer();
@@ -102,6 +117,8 @@ bool failed_deliveries::requeue(delivery_id message) {
 }
 
 void failed_deliveries::requeue_due() {
+    if (consumer_->has_ended() && now() < holds_until_)
+        was_holding_at_end_ = true;
     const auto due_by = consumer_->has_ended() ? never : now();
     for (const auto& each : held_) {
         if (each.due > due_by)

@@ -29,7 +29,8 @@ class failed_deliveries : public std::enable_shared_from_this<failed_deliveries>
     const run_options& options() const { return options_; }
     std::size_t size() const { return held_.size(); }
     bool holds(delivery_id message) const;
-    std::chrono::milliseconds pause_for(const delivery_attempt& attempt) const;
+    /// Starts the pause before a delivery's requeue, and returns its end.
+    time_point begin_pause(const delivery_attempt& attempt);
     /// False if the delivery has to keep its place in the order.
     bool try_defer(const delivery_attempt& attempt, bool was_early_retry);
     /// Requeues a delivery after its pause, without deferring it.
@@ -38,6 +39,8 @@ class failed_deliveries : public std::enable_shared_from_this<failed_deliveries>
     bool requeue(delivery_id message);
     /// Requeues those that are due, or all if the consumer has ended, and forgets stale ones.
     void requeue_due();
+    /// The consumer's end, with advice if a delivery that waited for its retry may have timed out.
+    failure with_remedy(const failure& end) const;
 
   private:
     struct held_delivery {
@@ -59,6 +62,8 @@ class failed_deliveries : public std::enable_shared_from_this<failed_deliveries>
     std::vector<held_delivery> held_;
     asio::steady_timer timer_;
     std::size_t early_retries_ = 0; ///< requeued before their time, and not handled again yet
+    time_point holds_until_{};      ///< the end of the latest pause or deferral
+    bool was_holding_at_end_ = false;
 };
 
 } // namespace taskwire::detail

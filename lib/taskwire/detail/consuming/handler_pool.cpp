@@ -213,7 +213,7 @@ void handler_pool::note_end(const failure& why) {
     const bool is_lost_while_closing =
         is_closed_by_user_ && why.reason && why.reason == on.reason() && on.owner().has_ended();
     if (!result_ && !is_orderly(why, on) && !is_lost_while_closing)
-        result_ = why;
+        result_ = failed_->with_remedy(why);
 }
 
 void run_handler(handle<consumer_core> from, any_handler handler, const run_options& options,

@@ -72,7 +72,7 @@ class handler_pool : public std::enable_shared_from_this<handler_pool> {
     void acknowledge(const delivery& task);
     asio::awaitable<void> on_thrown(place& mine, const delivery& task, std::string why);
     asio::awaitable<bool> is_from_stream(place& mine, const delivery& task);
-    asio::awaitable<void> pause(place& mine, const delivery& task, std::chrono::milliseconds time);
+    asio::awaitable<void> pause(place& mine, const delivery& task, time_point end);
     bool settles_before_reply(const delivery& task) const;
     template <class Method>
     void reply_and_settle(const delivery& task, response answer, const Method& settlement);

@@ -64,12 +64,12 @@ asio::awaitable<void> handler_pool::on_thrown(place& mine, const delivery& task,
     if (requeue && !is_draining_ && failed_->try_defer(attempt, was_early_retry)) {
         // If every message fails, the pause keeps us from deferring the queue at full speed.
         if (failed_before && !was_early_retry && failed_->size() > 1)
-            co_await pause(mine, task, options_.requeue_pause);
+            co_await pause(mine, task, deadline_after(options_.requeue_pause));
         co_return;
     }
     const bool is_stream = co_await is_from_stream(mine, task);
     if (requeue)
-        co_await pause(mine, task, failed_->pause_for(attempt));
+        co_await pause(mine, task, failed_->begin_pause(attempt));
     const auto finish = [&](const auto& settlement) {
         if (!requeue && handler_.replies())
             reply_and_settle(task, error_response(why), settlement);
@@ -100,12 +100,11 @@ asio::awaitable<bool> handler_pool::is_from_stream(place& mine, const delivery& 
     co_return consumer().is_certainly_stream();
 }
 
-asio::awaitable<void> handler_pool::pause(place& mine, const delivery& task,
-                                          std::chrono::milliseconds time) {
+asio::awaitable<void> handler_pool::pause(place& mine, const delivery& task, time_point end) {
     if (is_draining_ || consumer().has_ended() || consumer().is_stale(task))
         co_return;
     asio_error cut_short;
-    mine.pause.expires_at(deadline_after(time));
+    mine.pause.expires_at(end);
     co_await mine.pause.async_wait(asio::redirect_error(asio::use_awaitable, cut_short));
 }
 

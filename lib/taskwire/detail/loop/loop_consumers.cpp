@@ -112,7 +112,7 @@ void loop_consumers::end(entry& consumer, const failure& reason) {
     consumer.has_ended = true;
     if (consumer.failed)
         consumer.failed->requeue_due();
-    consumer.program.on_end(reason);
+    consumer.program.on_end(consumer.failed ? consumer.failed->with_remedy(reason) : reason);
     remove_if_finished(consumer);
 }
 
