@@ -5,7 +5,7 @@ cd "$(dirname "$0")/.."
 . tests/support/steps.sh
 
 # VERSION:COMMIT, the oldest first.
-earlier_releases=(0.2.1:96ad1a8 0.3.0:53e62da 0.4.0:eb07a5e 0.5.0:5bfd1a2d)
+earlier_releases=(0.2.1:96ad1a8 0.3.0:53e62da 0.4.0:eb07a5e 0.5.0:5bfd1a2d 0.6.0:1ac890dd)
 
 usage() {
     cat <<'END'
