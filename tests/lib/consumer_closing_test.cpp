@@ -30,6 +30,24 @@ TEST_SUITE("consumer") {
             take(std::move(closed));
     }
 
+    TEST_CASE("a drain with much unused credit waits for the commit of its last acknowledgement") {
+        recovering with;
+        auto opening = with.near.open_consumer("jobs", {.prefetch_count = 250}, use_future);
+        with.accept_consumer();
+        const auto from = take(std::move(opening));
+        auto running =
+            from.run([&](const delivery&) { from.drain(asio::detached); }, {}, use_future);
+        with.deliver(1, "task");
+        with.far.expect<spec::basic::cancel>();
+        with.far.expect<spec::basic::ack>();
+        with.far.send(1, spec::basic::cancel_ok{"ctag"});
+        CHECK(with.far.expect<spec::queue::declare>()->passive);
+        with.far.send(1, spec::queue::declare_ok{"jobs", 5, 0});
+        with.far.expect<ch::close>();
+        with.far.send(1, ch::close_ok{});
+        take(std::move(running));
+    }
+
     TEST_CASE("a close fails if a blocked broker has not read the last acknowledgements") {
         recovering with;
         const auto from = with.consume("jobs");

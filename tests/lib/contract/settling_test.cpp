@@ -123,6 +123,31 @@ TEST_SUITE("contract") {
         CHECK(fail_often(18, {}, true) == "1 logged, 0 printed");
         CHECK(fail_often(18, {{"x-delivery-limit", 100}}, false) == "0 logged, 0 printed");
     }
+
+    TEST_CASE("a close that costs an unseen redelivered message an attempt warns once <blocking>") {
+        const auto count_warnings = [](const std::string& queue_type, on_close choice) {
+            std::atomic<int> count = 0;
+            const message_ledger ledger{{.queue_type = queue_type}, 3};
+            {
+                const blocking::client program{
+                    counting(ledger.program_options(), "never saw", count)};
+                for (int run = 0; run < 3; ++run) {
+                    const auto consumer = program.open_consumer(
+                        ledger.queue(), {.prefetch_count = 3, .on_close = choice});
+                    while (program.read_counters().unacknowledged != 3)
+                        program.request(spec::queue::declare{ledger.queue(), true});
+                    consumer.close();
+                    ledger.await_consumer_end();
+                }
+            }
+            return count.load();
+        };
+        const bool is_free = has_free_requeue(either_broker{}.options());
+        CHECK(count_warnings("quorum", on_close::keep_order) == 1);
+        CHECK(count_warnings("quorum", on_close::keep_attempts) == (is_free ? 0 : 1));
+        CHECK(count_warnings("quorum", on_close::plain) == 0);
+        CHECK(count_warnings("classic", on_close::keep_order) == 0);
+    }
 }
 
 TEST_SUITE("stall") {
