@@ -13,3 +13,10 @@ foreach(api IN ITEMS asio blocking loop)
 endforeach()
 taskwire_add_test(contract.in-process default THREADED COMMAND contract_test --test-suite=contract)
 taskwire_add_test(contract.stall extra COMMAND contract_test --test-suite=stall)
+
+# Random consumer lives. The timeout is for the long form.
+add_executable(lives_test lives/driver.cpp lives/ledger.cpp lives/lives_test.cpp lives/plan.cpp
+    lives/surroundings.cpp)
+target_link_libraries(lives_test PRIVATE taskwire::client taskwire_test_main)
+taskwire_add_test(contract.lives default BROKER EVERY_VERSION
+    COMMAND ${with_url} $<TARGET_FILE:lives_test> --test-suite=lives PROPERTIES TIMEOUT 1800)

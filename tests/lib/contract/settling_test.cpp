@@ -145,7 +145,7 @@ TEST_SUITE("contract") {
         const bool is_free = has_free_requeue(either_broker{}.options());
         CHECK(count_warnings("quorum", on_close::keep_order) == 1);
         CHECK(count_warnings("quorum", on_close::keep_attempts) == (is_free ? 0 : 1));
-        CHECK(count_warnings("quorum", on_close::plain) == 0);
+        CHECK(count_warnings("quorum", on_close::plain) == 1);
         CHECK(count_warnings("classic", on_close::keep_order) == 0);
     }
 }

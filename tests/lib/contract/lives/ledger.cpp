@@ -1,0 +1,455 @@
+#include "ledger.hpp"
+
+#include <algorithm>
+#include <functional>
+#include <map>
+#include <optional>
+
+namespace taskwire::test::lives {
+namespace {
+
+using moment = std::chrono::steady_clock::time_point;
+
+/// The combinations in which RabbitMQ makes a promise impossible.
+namespace exempt {
+/// RabbitMQ drops uncommitted acknowledgements at a close, and the library's wait is best effort.
+constexpr std::string_view slow_commit = "the commit takes longer than the close waits";
+/// The program has opted out of that wait.
+constexpr std::string_view plain_after_cancel = "on_close::plain on a quorum queue after a cancel";
+/// The broker activates the standby when the subscription ends, whatever the reason.
+constexpr std::string_view handover = "pause, cancel or set_prefetch hands over to the standby";
+constexpr std::string_view deferral = "a deferred retry hands over to the standby";
+/// *Source*: RabbitMQ, rabbit_fifo.erl, return_one and take_next_msg.
+constexpr std::string_view earlier_returns =
+    "a quorum queue puts returned messages behind those that were returned earlier";
+/// The broker's channel returns such messages itself, one command each, and drops those commands
+/// at the close like any others beyond the first 32.
+constexpr std::string_view crossing = "messages cross the cancel, behind 32 other commands";
+/// Those commands also hold back what the program settles after its own cancel. No barrier is left
+/// then, and only a drain waits just in case.
+constexpr std::string_view crossing_own_cancel =
+    "a close follows pause or cancel at once, with a prefetch above 32";
+/// A stream has no memory of single acknowledgements, so it restarts at the oldest open one.
+constexpr std::string_view unsettled_offset = "a stream's reader resubscribes while it holds some";
+/// No callback runs once that destructor has begun, and the lives share one stderr.
+constexpr std::string_view no_callback = "the destructor of a loop_client warns on stderr";
+/// The queue does not offer its backlog to the standby after a cancel. In 3.10 the next publish
+/// then crashes the queue for good, which would disturb other tests of the same broker.
+/// *Source*: RabbitMQ, rabbit_amqqueue_process.erl, basic_cancel and attempt_delivery.
+constexpr std::string_view classic_standby =
+    "before 4.0, a cancel beside a standby stalls or crashes a classic queue";
+} // namespace exempt
+
+/// What became of one message.
+struct account {
+    int delivered_count = 0; ///< to the program
+    int returned_count = 0;  ///< by the program or for its handler, before the end
+    bool is_finished = false;
+    bool may_be_finished = false;
+    bool is_repeated = false;
+    std::optional<int> count_when_read{}; ///< x-delivery-count when another program got it
+};
+
+std::string list_of(std::string_view label, const std::vector<int>& messages) {
+    if (messages.empty())
+        return {};
+    auto text = std::string{label} + " (" + std::to_string(messages.size()) + "):";
+    for (std::size_t index = 0; index < std::min<std::size_t>(messages.size(), 8); ++index)
+        text.append(" ").append(std::to_string(messages[index]));
+    return text;
+}
+
+bool asks_for_order(const plan& life) {
+    const auto choice = life.consumer.on_close;
+    return life.queue.has_single_active_consumer &&
+           (choice == on_close::keep_order ||
+            (choice == on_close::automatic && life.queue.is_declared));
+}
+
+/// Each public function checks one promise, and returns nothing if that does not apply.
+class ledger {
+  public:
+    ledger(const plan& life, const history& past) : life_(life), past_(past) {
+        for (const int message : past.confirmed)
+            accounts_.try_emplace(message);
+        for (const auto& entry : past.events)
+            if (entry.message >= 0)
+                book(entry, accounts_[entry.message]);
+    }
+
+    std::optional<finding> calls_succeed() const {
+        finding result{queue().timeout == timeout_source::none
+                           ? "every call ends, without an error"
+                           : "retries end within the consumer timeout"};
+        for (const auto& error : past_.errors)
+            result.evidence += error + "; ";
+        return result;
+    }
+
+    std::optional<finding> nothing_is_lost() const {
+        if (is_stream())
+            return {};
+        const auto lost = messages_where([this](const account& message) {
+            return has_vanished(message) && !may_exceed_limit(message);
+        });
+        return finding{"no message is lost", list_of("lost", lost)};
+    }
+
+    std::optional<finding> unseen_keep_attempts() const {
+        if (!is_quorum() || !has_free_requeue() || !asks_to_keep_attempts())
+            return {};
+        const auto charged = charged_unseen();
+        finding result{"an unseen message keeps its attempts", list_of("charged", charged)};
+        if (charged.empty())
+            return result;
+        if (count_of(event_kind::delivered) + highest_prefetch() > 32 &&
+            !was_prefetched(charged.front()))
+            result.exemption = exempt::crossing;
+        else if (may_cross_own_cancel())
+            result.exemption = exempt::crossing_own_cancel;
+        else if (has_waited_for_commit())
+            result.exemption = exempt::slow_commit;
+        return result;
+    }
+
+    /// The library can only warn of a delivery that has reached it.
+    std::optional<finding> spent_attempts_are_reported() const {
+        const auto warning_count = std::ranges::count_if(past_.warnings, [](const auto& text) {
+            return text.find("never saw") != std::string::npos;
+        });
+        finding result{"a close that spends an unseen attempt warns once"};
+        if (warning_count > 1) {
+            result.evidence = std::to_string(warning_count) + " warnings";
+            return result;
+        }
+
+        const auto charged = charged_unseen();
+        if (queue().spent_attempts == 0 || charged.empty() || !was_prefetched(charged.front()))
+            return {};
+        if (warning_count == 0)
+            result.evidence = list_of("charged in silence", charged);
+        if (is_loop_destroyed())
+            result.exemption = exempt::no_callback;
+        else if (has_free_requeue() && may_cross_own_cancel())
+            result.exemption = exempt::crossing_own_cancel;
+        return result;
+    }
+
+    std::optional<finding> finished_stay_away() const {
+        if (is_stream())
+            return {};
+        finding result{"a finished message does not come back",
+                       list_of("back", messages_where(&account::is_repeated))};
+        if (is_quorum() && has_consumer() && life_.consumer.on_close == on_close::plain &&
+            (is_cancelled_at_end() || life_.end == ending::drain))
+            result.exemption = exempt::plain_after_cancel;
+        else if (is_quorum() && has_waited_for_commit())
+            result.exemption = exempt::slow_commit;
+        else if (may_cross_own_cancel())
+            result.exemption = exempt::crossing_own_cancel;
+        return result;
+    }
+
+    /// A message that the program has requeued has no place in the order.
+    std::optional<finding> standby_keeps_order() const {
+        if (!asks_for_order(life_) || queue().second_consumer != rival::busy)
+            return {};
+        std::vector<int> overtaken;
+        int highest = -1;
+        bool has_standby_begun = false;
+        std::vector<int> concurrent;
+        for (const auto& entry : past_.events) {
+            if (entry.kind == event_kind::read && accounts_.at(entry.message).returned_count == 0) {
+                if (entry.message < highest)
+                    overtaken.push_back(entry.message);
+                highest = std::max(highest, entry.message);
+            }
+            has_standby_begun = has_standby_begun || entry.kind == event_kind::read;
+            if (has_standby_begun && entry.kind == event_kind::finished)
+                concurrent.push_back(entry.message);
+        }
+        const bool is_behind_returns = concurrent.empty() && queue().spent_attempts != 0;
+        return finding{life_.end == ending::drain && life_.interface == api::run
+                           ? "the standby follows a drain, in order"
+                           : "the standby follows a close, in order",
+                       concurrent.empty() ? list_of("overtaken", overtaken)
+                                          : list_of("finished beside the standby", concurrent),
+                       is_behind_returns ? exempt::earlier_returns : handover_reason()};
+    }
+
+    std::optional<finding> drain_follows_on_drain() const {
+        const auto start = std::ranges::find(past_.events, event_kind::draining, &event::kind);
+        // After a cancel, `run` may end before the drain. A stream may discard what it reads again.
+        if (start == past_.events.end() || life_.count({operation::cancel}) != 0 ||
+            (is_stream() && resubscription_count() != 0))
+            return {};
+        const auto late_count =
+            std::ranges::count(start, past_.events.end(), event_kind::delivered, &event::kind);
+        const auto skipped_count = past_.received_count - count_of(event_kind::delivered);
+        finding result{"a drain follows on_drain"};
+        if (life_.handler.on_drain == on_drain::finish_started) {
+            if (late_count != 0)
+                result.evidence = std::to_string(late_count) + " handlers started in the drain";
+        } else if (skipped_count > 0) {
+            result.evidence = std::to_string(skipped_count) + " received deliveries were skipped";
+        } else if (asks_for_order(life_) && handover_reason().empty() &&
+                   late_count > life_.consumer.prefetch_count) {
+            result.evidence = std::to_string(late_count) + " handlers started, above the prefetch";
+        }
+        return result;
+    }
+
+    /// What it settles is checked as for any other acknowledgement.
+    std::optional<finding> ack_up_to_reports_its_effect() const {
+        if (past_.ack_up_to_calls.empty())
+            return {};
+        finding result{"ack_up_to is sent if it settles any delivery"};
+        for (const auto& [unsettled_count, actual] : past_.ack_up_to_calls)
+            if (actual != (unsettled_count == 0 ? settle_result::unknown : settle_result::sent))
+                result.evidence = std::string{to_string(actual)} + " for " +
+                                  std::to_string(unsettled_count) + " unsettled deliveries";
+        return result;
+    }
+
+    /// Concurrent handlers can start in any order.
+    std::optional<finding> stream_has_no_gap() const {
+        if (!is_stream())
+            return {};
+        int highest = -1;
+        for (const auto& entry : past_.events) {
+            if (entry.kind == event_kind::stopping)
+                break;
+            highest = std::max(highest, entry.message);
+        }
+        std::vector<int> missed;
+        for (int message = 0; message < highest; ++message)
+            if (!accounts_.contains(message) || accounts_.at(message).delivered_count == 0)
+                missed.push_back(message);
+        return finding{"a stream's reader misses no offset", list_of("missed", missed)};
+    }
+
+    std::optional<finding> stream_has_no_repeat() const {
+        if (!is_stream())
+            return {};
+        const auto repeated =
+            messages_where([](const account& message) { return message.delivered_count > 1; });
+        finding result{"a stream's reader gets each offset once", list_of("repeated", repeated)};
+        int unsettled_count = 0;
+        for (const auto& entry : past_.events) {
+            unsettled_count += entry.kind == event_kind::delivered ? 1 : 0;
+            unsettled_count -= entry.kind == event_kind::finished ? 1 : 0;
+            // `run` keeps a failed delivery for its pause; a loop_client skips it at once.
+            unsettled_count -=
+                entry.kind == event_kind::thrown && life_.interface == api::loop ? 1 : 0;
+            if (entry.kind == event_kind::resubscribing && unsettled_count > 0)
+                result.exemption = exempt::unsettled_offset;
+        }
+        return result;
+    }
+
+    /// The end of the consumer cuts the pause short.
+    std::optional<finding> retries_pause() const {
+        if (count_of(event_kind::thrown) == 0 || !requeues_on_throw())
+            return {};
+        std::map<int, moment> failures;
+        std::vector<int> early;
+        for (const auto& entry : past_.events) {
+            if (entry.kind == event_kind::stopping)
+                break;
+            const auto failure = failures.find(entry.message);
+            if (entry.kind == event_kind::thrown)
+                failures[entry.message] = entry.time;
+            else if (failure != failures.end() &&
+                     entry.time < failure->second + life_.handler.requeue_pause)
+                early.push_back(entry.message);
+        }
+        return finding{"a retry waits for requeue_pause", list_of("early", early)};
+    }
+
+  private:
+    void book(const event& entry, account& message) const {
+        const bool is_arrival =
+            entry.kind == event_kind::delivered || entry.kind == event_kind::read;
+        const bool has_thrown = entry.kind == event_kind::thrown;
+        if (is_arrival && message.is_finished)
+            message.is_repeated = true;
+        if (entry.kind == event_kind::delivered)
+            ++message.delivered_count;
+        else if (entry.kind == event_kind::read)
+            message.count_when_read = entry.delivery_count;
+        else if (entry.kind == event_kind::overtaken)
+            message.may_be_finished = true;
+        else if (entry.kind == event_kind::requeued || (has_thrown && requeues_on_throw()))
+            ++message.returned_count;
+        else
+            message.is_finished = true;
+    }
+
+    template <class Predicate>
+    std::vector<int> messages_where(const Predicate& matches) const {
+        std::vector<int> numbers;
+        for (const auto& [number, message] : accounts_)
+            if (std::invoke(matches, message))
+                numbers.push_back(number);
+        return numbers;
+    }
+    int count_of(event_kind kind) const {
+        return static_cast<int>(std::ranges::count(past_.events, kind, &event::kind));
+    }
+
+    // --- the plan
+
+    const queue_plan& queue() const { return life_.queue; }
+    bool is_quorum() const { return queue().kind == queue_kind::quorum; }
+    bool is_stream() const { return queue().kind == queue_kind::stream; }
+    bool has_consumer() const { return life_.interface != api::channel; }
+    bool has_free_requeue() const { return past_.broker_version >= std::array{4U, 3U, 0U}; }
+    bool requeues_on_throw() const {
+        return life_.handler.on_throw != on_throw::reject && !is_stream();
+    }
+    bool is_loop_destroyed() const {
+        return life_.interface == api::loop && life_.end == ending::destroy;
+    }
+    bool is_cancelled_at_end() const {
+        return life_.count({operation::cancel, operation::pause}) >
+               life_.count({operation::resume});
+    }
+    int resubscription_count() const {
+        return life_.count({operation::pause, operation::set_prefetch, operation::cancel});
+    }
+
+    int highest_prefetch() const {
+        int highest = life_.consumer.prefetch_count;
+        for (const auto& next : life_.steps)
+            if (next.kind == operation::set_prefetch)
+                highest = std::max(highest, next.count);
+        return highest;
+    }
+
+    bool may_cross_own_cancel() const {
+        return is_quorum() && is_cancelled_at_end() && highest_prefetch() > 32;
+    }
+
+    bool asks_to_keep_attempts() const {
+        const auto choice = life_.consumer.on_close;
+        if (!has_consumer() || choice == on_close::plain)
+            return false;
+        return choice == on_close::keep_attempts || is_cancelled_at_end() ||
+               (choice == on_close::automatic && queue().is_declared &&
+                !queue().has_single_active_consumer);
+    }
+
+    // --- the history
+
+    std::string_view handover_reason() const {
+        if (resubscription_count() != 0)
+            return exempt::handover;
+        return has_deferred() ? exempt::deferral : "";
+    }
+
+    bool has_deferred() const {
+        std::set<int> redelivered;
+        for (const auto& entry : past_.events) {
+            if (entry.is_redelivered)
+                redelivered.insert(entry.message);
+            if (entry.kind == event_kind::thrown && requeues_on_throw() &&
+                redelivered.contains(entry.message))
+                return true;
+        }
+        return false;
+    }
+
+    /// Has the broker had all the time that the manual gives it after the last settlement? That is
+    /// a second, or half of the second for which the destructor of a loop_client waits.
+    bool has_waited_for_commit() const {
+        moment last_settlement;
+        moment end;
+        for (const auto& entry : past_.events) {
+            if (entry.kind == event_kind::finished || entry.kind == event_kind::thrown)
+                last_settlement = entry.time;
+            if (entry.kind == event_kind::ended)
+                end = entry.time;
+        }
+        return end - last_settlement >= std::chrono::milliseconds{is_loop_destroyed() ? 500 : 1000};
+    }
+
+    static bool has_vanished(const account& message) {
+        return !message.is_finished && !message.may_be_finished && !message.count_when_read;
+    }
+
+    /// Each delivery to the program can cost an attempt, and so can the close. Before 4.3, so can
+    /// a delivery that crosses a cancel.
+    bool may_exceed_limit(const account& message) const {
+        const bool has_default = past_.broker_version >= std::array{4U, 0U, 0U};
+        if (!is_quorum() || (!queue().delivery_limit && !has_default))
+            return false;
+        const int closes = has_consumer() ? 1 : 0;
+        const int crossings =
+            has_free_requeue() ? 0 : resubscription_count() + count_of(event_kind::thrown);
+        return queue().spent_attempts + message.delivered_count + closes + crossings >
+               queue().delivery_limit.value_or(20);
+    }
+
+    /// The messages that the program never saw, and that have lost an attempt or their last one.
+    std::vector<int> charged_unseen() const {
+        return messages_where([this](const account& message) {
+            return message.delivered_count == 0 &&
+                   (has_vanished(message) || message.count_when_read > queue().spent_attempts);
+        });
+    }
+
+    /// True only if this unseen message had certainly reached the library before the end. The
+    /// deliveries that the program cannot explain are the oldest unseen messages, unless a second
+    /// subscription has overtaken those that crossed the cancel of the first.
+    bool was_prefetched(int unseen_message) const {
+        if (life_.count({operation::resume, operation::set_prefetch}) != 0 || has_deferred())
+            return false;
+        int unexplained_count = past_.received_count;
+        for (const auto& [number, message] : accounts_) {
+            unexplained_count -= message.delivered_count + message.returned_count;
+            if (message.delivered_count == 0 && number < unseen_message)
+                --unexplained_count;
+        }
+        return unexplained_count > 0;
+    }
+
+    const plan& life_;
+    const history& past_;
+    std::map<int, account> accounts_;
+};
+
+} // namespace
+
+std::string_view broker_defect(const plan& life, const std::array<unsigned, 3>& broker_version) {
+    const auto& queue = life.queue;
+    const bool may_cancel =
+        !asks_for_order(life) || life.count({operation::pause, operation::set_prefetch,
+                                             operation::cancel, operation::fail}) != 0;
+    const bool has_standby =
+        queue.has_single_active_consumer && queue.second_consumer == rival::busy;
+    const bool is_affected = queue.kind == queue_kind::classic && has_standby && may_cancel &&
+                             broker_version < std::array{4U, 0U, 0U};
+    return is_affected ? exempt::classic_standby : "";
+}
+
+std::vector<finding> judge(const plan& life, const history& past) {
+    const ledger books{life, past};
+    std::vector<finding> findings{*books.calls_succeed()};
+    if (!past.errors.empty()) // the history is incomplete
+        return findings;
+    for (const auto promise : {&ledger::nothing_is_lost, &ledger::unseen_keep_attempts,
+                               &ledger::spent_attempts_are_reported, &ledger::finished_stay_away,
+                               &ledger::standby_keeps_order, &ledger::drain_follows_on_drain,
+                               &ledger::ack_up_to_reports_its_effect, &ledger::stream_has_no_gap,
+                               &ledger::stream_has_no_repeat, &ledger::retries_pause})
+        if (auto result = (books.*promise)())
+            findings.push_back(std::move(*result));
+    return findings;
+}
+
+bool misses_messages(const plan& life, const history& past) {
+    const auto result = ledger{life, past}.nothing_is_lost();
+    return result && result->is_broken();
+}
+
+} // namespace taskwire::test::lives

@@ -1,0 +1,31 @@
+#pragma once
+
+#include <array>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "history.hpp"
+#include "plan.hpp"
+
+namespace taskwire::test::lives {
+
+/// The result for one promise that applies to a life.
+struct finding {
+    std::string_view promise;
+    std::string evidence{};       ///< empty if the promise was kept
+    std::string_view exemption{}; ///< names the combination that excuses the evidence
+
+    bool is_broken() const { return !evidence.empty() && exemption.empty(); }
+};
+
+/// Names the reason if this broker cannot survive the plan, which must then be left out.
+std::string_view broker_defect(const plan& life, const std::array<unsigned, 3>& broker_version);
+
+/// Checks what the manual promises for this plan. It knows nothing of how the library does it.
+std::vector<finding> judge(const plan& life, const history& past);
+
+/// True if a message that has not arrived counts against the library.
+bool misses_messages(const plan& life, const history& past);
+
+} // namespace taskwire::test::lives

@@ -1,0 +1,66 @@
+#pragma once
+
+#include <atomic>
+#include <functional>
+#include <future>
+#include <mutex>
+#include <string>
+
+#include <taskwire/blocking.hpp>
+
+#include "history.hpp"
+#include "plan.hpp"
+
+namespace taskwire::test::lives {
+
+/// The queue of a life, and the other programs that use it: a producer, a second consumer, and the
+/// reader of all that is left. Its calls throw if the broker fails them.
+class surroundings {
+  public:
+    /// Creates the queue, with its backlog.
+    surroundings(const queue_plan& queue, const client_options& options, journal& log);
+    surroundings(const surroundings&) = delete;
+    surroundings& operator=(const surroundings&) = delete;
+    /// Deletes the queue.
+    ~surroundings();
+
+    const std::string& queue_name() const { return name_; }
+    spec::queue::declare declaration() const {
+        return {.queue = name_, .durable = true, .arguments = arguments_};
+    }
+
+    /// Starts the steady producer and the busy consumer, if the plan has them.
+    void start_others();
+    /// Publishes messages without waiting for their confirms.
+    void feed(int count);
+    int fed_count();
+    /// After the program's end: reads the queue to its end, and on while `is_incomplete`.
+    void read_rest(const std::function<bool()>& is_incomplete);
+
+  private:
+    void await_confirms();
+    void await_counts(const std::function<bool(const spec::queue::declare_ok&)>& is_met) const;
+    void spend_attempt() const;
+    bool read_within(std::chrono::milliseconds timeout);
+    void stop_others();
+
+    const queue_plan& queue_;
+    journal& log_;
+    std::string name_;
+    table arguments_;
+    blocking::client client_;
+    blocking::batch messages_;
+    blocking::consumer idle_consumer_;
+    blocking::consumer reader_;
+    int last_message_ = -1;
+    bool has_read_last_ = false;
+
+    std::mutex feed_mutex_;
+    int fed_count_ = 0;
+
+    std::atomic<bool> is_stopping_ = false;
+    std::future<void> producer_;
+    std::future<void> busy_consumer_;
+};
+
+} // namespace taskwire::test::lives
