@@ -138,7 +138,8 @@ std::size_t consumer_set::usable_count(std::size_t queue) const {
 
 std::size_t consumer_set::prefetch_of(std::size_t consumer) const {
     const queue_access& access = queues_[consumers_[consumer].queue].access;
-    return consumers_of(access).prefetch * (consumer == doubled_ ? 2 : 1);
+    return std::min<std::size_t>(consumers_of(access).prefetch * (consumer == doubled_ ? 2 : 1),
+                                 consumer_prefetch_max);
 }
 
 bool consumer_set::must_stay(std::size_t consumer, const capacity& room) const {

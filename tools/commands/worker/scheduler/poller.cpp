@@ -332,7 +332,8 @@ void poller::send_fetches(const capacity& room, std::uint64_t task_limit, time_p
 /// leaves half of the ready tasks for other workers that have seen the same ready count.
 void poller::send_fetch(std::size_t queue, std::uint64_t wanted, time_point now) {
     source& queue_source = sources_[queue];
-    const std::uint64_t bulk = std::min(wanted, queue_source.ready.value_or(0) / 2);
+    const std::uint64_t bulk =
+        std::min({wanted, queue_source.ready.value_or(0) / 2, consumer_prefetch_max});
     const bool extends_timeout = has_unlimited_timeout_ && queue_source.uses.timeout;
     const bool is_bulk = queue_source.uses.bulk && bulk >= (extends_timeout ? 2 : bulk_size_min) &&
                          now >= queue_source.bulk_allowed_at;

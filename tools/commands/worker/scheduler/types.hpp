@@ -18,6 +18,9 @@ using backoff = proto::growing_pause;
 /// A count without a limit. The value can be multiplied by a batch size without overflow.
 inline constexpr std::uint64_t unlimited = std::numeric_limits<std::uint32_t>::max();
 
+/// The most tasks that one consumer can ask for: basic.qos has 16 bits, and 0 means no limit.
+inline constexpr std::uint64_t consumer_prefetch_max = std::numeric_limits<std::uint16_t>::max();
+
 /// Identifies a delivery, and the task that it brought. Numbers grow and are never reused.
 using delivery_number = std::uint64_t;
 

@@ -89,6 +89,20 @@ struct end_of_burst : fixture {
 
 } // namespace
 
+TEST_SUITE("room for more tasks than a prefetch can express") {
+    TEST_CASE("a fetch asks for 65,535") {
+        scheduler_options options = with_slots(64, 1024);
+        options.always_polls = true;
+        CHECK(fixture(options).answer_polls({140'000}).one<action::fetch>().count == 65'535);
+    }
+
+    TEST_CASE("and so does a consumer") {
+        const fixture worker({.slot_count = 64, .batch_size = 1024, .prefetch = 65'536},
+                             {single_active});
+        CHECK(worker.one<action::subscribe>().prefetch == 65'535);
+    }
+}
+
 TEST_SUITE("weights") {
     TEST_CASE("share the tasks, whatever the slots and the length of a task") {
         for (const std::size_t slot_count : {1U, 2U, 7U, 10U}) {
