@@ -70,7 +70,8 @@ taskwire_add_folder(queues/management
     SOURCES api.cpp api_url.cpp http_request.cpp policies.cpp
     USES taskwire_tools_broker taskwire_http_parser)
 taskwire_add_folder(queues/browse
-    SOURCES copies.cpp overtaking.cpp queue_pass.cpp queue_reader.cpp returner.cpp run_marks.cpp
+    SOURCES copies.cpp dead_letters.cpp overtaking.cpp queue_pass.cpp queue_reader.cpp returner.cpp
+        run_marks.cpp
     USES taskwire_tools_broker)
 taskwire_add_folder(queues/stats
     SOURCES completion.cpp hidden_tasks.cpp refusal_cache.cpp roll_call_locator.cpp roll_caller.cpp
@@ -96,7 +97,7 @@ taskwire_add_folder(commands/delete
     USES taskwire_tools_admin)
 taskwire_add_folder(commands/failed
     SOURCES copies.cpp error_summary.cpp failed_task.cpp help_text.cpp inspection.cpp listing.cpp
-        options.cpp result.cpp run.cpp selection.cpp
+        options.cpp ownership.cpp result.cpp run.cpp selection.cpp
     USES taskwire_tools_admin)
 taskwire_add_folder(commands/move
     SOURCES move.cpp move_target.cpp options.cpp

@@ -277,6 +277,8 @@ class canceller {
             log.info("taskwire failed lists the tasks that have already failed or been cancelled");
             exit_status = to_int(exit_code::failed_tasks);
         }
+        if (search_.found_count() == 0 && source_ == queue_)
+            warn_of_low_priorities(log, *pass_, queue_);
         if (exit_status == 0 && !has_reached_all && !options_.selection.ids)
             exit_status = to_int(exit_code::temporary);
         if (counts_.empty())

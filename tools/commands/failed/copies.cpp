@@ -1,6 +1,7 @@
 #include <commands/failed/copies.hpp>
 
 #include <common/task_format/task_parser.hpp>
+#include <queues/browse/dead_letters.hpp>
 
 #include <optional>
 
@@ -9,6 +10,7 @@ namespace taskwire::tools::failed {
 message_copy copy_for_retry(const delivery& task, std::string_view id, std::string_view login) {
     message_copy copy(task.properties(), id, login);
     copy.expire_after(std::nullopt);
+    browse::save_origin(copy.headers(), task);
     forget_attempts(copy.headers());
     const auto start = task.headers().find(not_before_header);
     if (start && previous_error_of(task) == cancelled_error) // it may not be due yet
@@ -17,7 +19,8 @@ message_copy copy_for_retry(const delivery& task, std::string_view id, std::stri
 }
 
 bool is_altered_by_copying(const delivery& task, std::string_view login) {
-    return was_dead_lettered(task) || task.properties().user_id.value_or(login) != login;
+    return was_dead_lettered(task) || !task.exchange().empty() ||
+           task.properties().user_id.value_or(login) != login;
 }
 
 } // namespace taskwire::tools::failed

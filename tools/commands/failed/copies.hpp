@@ -13,7 +13,8 @@ namespace taskwire::tools::failed {
 /// `id` is for a task without one; `login` is the user we publish as.
 message_copy copy_for_retry(const delivery& task, std::string_view id, std::string_view login);
 
-/// True if browse::copy_to_keep() would lack the dead-letter history or the sender's user_id.
+/// True if browse::copy_to_keep() would lack the dead-letter history, the exchange or the
+/// sender's user_id.
 bool is_altered_by_copying(const delivery& task, std::string_view login);
 
 } // namespace taskwire::tools::failed

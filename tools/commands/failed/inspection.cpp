@@ -50,6 +50,7 @@ inspection::inspection(admin::session& session, failed_options& options)
       pass_(session.pool(), say_),
       search_(options.tasks),
       names_(options.ids),
+      owners_(options.queue, 0),
       now_s_(seconds_since_1970()) {}
 
 inspection_result inspection::run() {
@@ -99,6 +100,7 @@ void inspection::report_doubts() {
 asio::awaitable<void> inspection::inspect() {
     client_ = co_await session_.pool().open_main();
     co_await correct_names();
+    owners_ = {options_.queue, options_.changes_all() ? browse::queue_reader::held_count_max : 0};
     const table server = co_await client_.server_properties();
     const browse::pass_end end = co_await pass_.run(client_, make_plan(version_of(server)));
     if (end == browse::pass_end::no_such_queue)
@@ -119,6 +121,8 @@ asio::awaitable<void> inspection::inspect() {
     } else if (pass_.was_overtaken() && !pass_.skips_rest() &&
                !admin::check_overtaking(say_, options_.failed_queue, search_)) {
         result_.is_in_doubt = true;
+    } else if (result_.matched == 0) {
+        admin::warn_of_low_priorities(say_, pass_, options_.failed_queue);
     }
 }
 
@@ -150,8 +154,29 @@ browse::pass_plan inspection::make_plan(const broker_version& version) {
                                                           : alarm_rule::requeue_if_free,
             .is_search = true,
             .approve = [this] { return is_wanted(); },
-            .visit = [this](read_task task) { return consider(std::move(task)); },
-            .conclude = [this] { return treat_candidates(); }};
+            .visit = [this](read_task task) { return visit(std::move(task)); },
+            .conclude = [this] { return conclude(); }};
+}
+
+asio::awaitable<void> inspection::visit(read_task task) {
+    owners_.on_message(task.message);
+    unjudged_.push_back(std::move(task));
+    const bool can_judge = owners_.can_judge(unjudged_.front().message);
+    pass_.reader().look_ahead(!can_judge);
+    if (can_judge)
+        co_await consider_unjudged();
+}
+
+asio::awaitable<void> inspection::consider_unjudged() {
+    std::vector<read_task> tasks = std::exchange(unjudged_, {});
+    for (read_task& each : tasks)
+        co_await consider(std::move(each));
+}
+
+asio::awaitable<void> inspection::conclude() {
+    owners_.on_end();
+    co_await consider_unjudged();
+    co_await treat_candidates();
 }
 
 asio::awaitable<void> inspection::treat_candidates() {
@@ -229,8 +254,8 @@ asio::awaitable<void> inspection::consider(read_task task) {
     ++result_.present;
     failed_task about = describe(task.message);
     auto fit = id_finder::match::none;
-    const std::string origin = source_queue_of(task.message);
-    const bool is_foreign = !origin.empty() && origin != options_.queue;
+    const std::string origin = owners_.other_source_of(task.message);
+    const bool is_foreign = owners_.skips(task.message);
     const bool is_selected =
         !is_foreign && options_.which.takes(about, now_s_) && search_.check(task.message);
     if (options_.what == action::list && !options_.json)
@@ -239,6 +264,9 @@ asio::awaitable<void> inspection::consider(read_task task) {
         result_.errors.add(about.error);
     if (!pass_.skips_rest()) {
         ++result_.checked;
+        result_.has_skipped_dead_letters |= is_foreign && source_queue_of(task.message).empty();
+        if (is_selected && !origin.empty() && options_.changes_all())
+            result_.other_sources.insert(origin);
         if (is_foreign)
             ++result_.skipped[origin];
         else if (is_selected)

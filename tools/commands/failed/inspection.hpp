@@ -1,6 +1,7 @@
 #pragma once
 
 #include <commands/failed/options.hpp>
+#include <commands/failed/ownership.hpp>
 #include <commands/failed/result.hpp>
 #include <common/console/reporter.hpp>
 #include <common/task_format/format.hpp>
@@ -29,6 +30,9 @@ class inspection {
     asio::awaitable<void> inspect();
     asio::awaitable<void> correct_names();
     browse::pass_plan make_plan(const broker_version& version);
+    asio::awaitable<void> visit(browse::read_task task);
+    asio::awaitable<void> consider_unjudged();
+    asio::awaitable<void> conclude();
     asio::awaitable<void> treat_candidates();
     asio::awaitable<void> explain_missing_queue();
     asio::awaitable<void> suggest_failed_queue_option();
@@ -51,6 +55,8 @@ class inspection {
     uuid_source new_ids_;
     task_search search_;
     id_finder names_;
+    ownership owners_;
+    std::vector<browse::read_task> unjudged_;   // they wait for owners_ to judge the first of them
     std::vector<browse::read_task> candidates_; // a name fits a part of their ids
     std::uint64_t now_s_;
     std::uint64_t treated_count_ = 0;

@@ -32,6 +32,7 @@ struct failed_options {
 
     bool changes_tasks() const { return what == action::retry || what == action::remove; }
     bool names_tasks() const { return !ids.empty() || tasks.ids; }
+    bool changes_all() const { return changes_tasks() && !names_tasks(); }
     bool has_filters() const { return !which.is_everything() || tasks.has_filters(); }
     bool needs_confirmation() const {
         return what == action::remove && !names_tasks() && !is_confirmed;

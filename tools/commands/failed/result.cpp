@@ -57,6 +57,15 @@ std::vector<std::string> render_hints(const inspection_result& result,
     }
     if (unnamed > 0)
         hints.push_back(fmt::format("skipped {} of other queues", count_tasks(unnamed)));
+    if (result.has_skipped_dead_letters) {
+        hints.push_back(
+            options.what == action::retry
+                ? "to retry the messages of all queues: " +
+                      suggested_command("move",
+                                        shell_operands({options.failed_queue, options.queue}))
+                : "to delete the messages of all queues: " +
+                      suggested_command("purge", shell_operands({options.failed_queue})));
+    }
     if (result.has_reached_limit && options.changes_tasks() && result.checked < result.present)
         hints.push_back(fmt::format("stopped at --limit {}", options.count_max));
     if (result.waiting > 0) {
@@ -66,6 +75,16 @@ std::vector<std::string> render_hints(const inspection_result& result,
             options.what == action::retry ? "; taskwire move --retries runs retries now" : ""));
     }
     return hints;
+}
+
+std::string render_other_sources(const inspection_result& result, const failed_options& options) {
+    std::vector<std::string> names(result.other_sources.begin(), result.other_sources.end());
+    names.resize(std::min(names.size(), named_queue_count_max));
+    return fmt::format(
+        "{} dead letters of '{}'{}, because none of the first messages in '{}' comes from '{}'",
+        options.what == action::retry ? "retried" : "deleted", fmt::join(names, "', '"),
+        names.size() < result.other_sources.size() ? " and other queues" : "", options.failed_queue,
+        options.queue);
 }
 
 std::string render_summary(const inspection_result& result, const failed_options& options) {

@@ -62,6 +62,8 @@ void explain(const inspection_result& result, const failed_options& options, rep
     }
     for (const std::string& each : render_hints(result, options))
         say.info(each);
+    if (!result.other_sources.empty() && result.done > 0)
+        say.warning(render_other_sources(result, options));
     if (result.ended_by != 0) {
         say.warning(fmt::format("interrupted; the tasks that were not checked stay in '{}'",
                                 options.failed_queue));

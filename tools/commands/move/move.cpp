@@ -7,6 +7,7 @@
 #include <common/task_format/task_parser.hpp>
 #include <common/units/number.hpp>
 #include <queues/admin/work_queue_pass.hpp>
+#include <queues/browse/dead_letters.hpp>
 #include <queues/browse/unknown_outcome.hpp>
 #include <queues/stats/status_text.hpp>
 
@@ -22,8 +23,7 @@ namespace {
 
 /// Saves the exchange, the routing key and the redelivered flag in headers, as a worker's copy
 /// does, because publishing the task again resets them.
-void note_delivery(table& headers, const delivery& task) {
-    const task_origin origin = origin_of(task);
+void note_delivery(table& headers, const delivery& task, const task_origin& origin) {
     headers.erase(exchange_header).append(exchange_header, origin.exchange);
     headers.erase(routing_key_header).append(routing_key_header, origin.routing_key);
     if (task.redelivered())
@@ -153,6 +153,8 @@ class mover {
                 shared_queue = *queue;
             if (pass_->was_overtaken())
                 overtaken_queue = *queue;
+            if (search_.found_count() == 0 && !is_timer_queue(*queue))
+                warn_of_low_priorities(session_.log(), *pass_, *queue);
         }
         if (!shared_queue.empty() && wants_more() &&
             !check_overlap(session_.log(), shared_queue, search_))
@@ -164,6 +166,7 @@ class mover {
     }
 
     void adapt(const source_queue& source, browse::pass_plan& plan) {
+        may_move_dead_letters_ = source.may_hold_dead_letters;
         requeue_foreign_messages(source, plan);
         if (!options_.is_search())
             return;
@@ -240,7 +243,9 @@ class mover {
                                         "published, because the broker would reject it");
         }
         table annotated = headers;
-        note_delivery(annotated, task->message);
+        note_delivery(annotated, task->message,
+                      may_move_dead_letters_ ? browse::origin_before_death(task->message)
+                                             : origin_of(task->message));
         properties.headers = annotated.view();
         const std::string_view body = task->message.body();
         if (wire::measure(properties).size > browse::small_properties_size_max) {
@@ -341,6 +346,7 @@ class mover {
     move_target& target_;
     std::unique_ptr<browse::queue_pass> pass_;
     task_search search_;
+    bool may_move_dead_letters_ = false;
     stats::status_reader reader_;
     std::uint32_t room_ = 0;                   // how many more tasks the current group may have
     std::vector<browse::read_task> confirmed_; // the confirmed tasks of the current group

@@ -56,7 +56,7 @@ command_table table_of(peek_options& out) {
              "what they need, but other applications do not, so their queues are copied only with "
              "--copy.",
              "To keep the order of an idle or paused queue of up to 10,000 tasks, all its tasks "
-             "are then copied, unless those shown have a TTL or suggest more than 64 MiB in all. "
+             "are then usually copied. "
              "With a selection, the whole queue is read."},
         .common_options = {"--limit", "--match", "--json", "--copy", "--url"},
         .statuses = with_usual_statuses(
@@ -195,6 +195,8 @@ class peeker {
                             (!pass_.was_overtaken() || check_overtaking(log, queue_, search_)));
         const bool has_all_ids =
             is_complete && search_.report(log, fmt::format("ready task in '{}'", queue_));
+        if (search_.found_count() == 0)
+            warn_of_low_priorities(log, pass_, queue_);
         const std::string matches =
             is_search_ ? fmt::format("{} selected among ", grouped(search_.found_count())) : "";
         log.plain(fmt::format("{} of {}{} ready tasks in {}{}", grouped(result_.count()), matches,

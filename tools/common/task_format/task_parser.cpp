@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <charconv>
 #include <limits>
+#include <utility>
 
 namespace taskwire::tools {
 
@@ -28,13 +29,15 @@ std::uint64_t timestamp_in(table_view fields, std::string_view name) {
     return time && time->seconds <= date_max_s ? time->seconds : 0;
 }
 
+array_view array_in(table_view fields, std::string_view name) {
+    const auto found = fields.find(name);
+    return (found ? found->as_array() : std::nullopt).value_or(array_view(""));
+}
+
 /// The most recent dead-lettering, which the broker lists first.
 std::optional<table_view> last_death(table_view headers) {
-    const auto found = headers.find(broker_headers::death);
-    const auto deaths = found ? found->as_array() : std::nullopt;
-    if (!deaths || deaths->empty())
-        return std::nullopt;
-    return (*deaths->begin()).as_table();
+    const array_view deaths = array_in(headers, broker_headers::death);
+    return deaths.empty() ? std::nullopt : (*deaths.begin()).as_table();
 }
 
 std::uint64_t count_in(table_view headers, std::string_view name) {
@@ -138,12 +141,8 @@ std::uint64_t lease_turn_of(const delivery& task) {
 }
 
 task_origin origin_of(const delivery& task) {
-    const auto exchange = header_of(task, exchange_header);
-    const auto key = header_of(task, routing_key_header);
-    if (task.exchange().empty() && exchange && key) {
-        return {std::string(exchange->as_string().value_or("")),
-                std::string(key->as_string().value_or(""))};
-    }
+    if (auto noted = noted_origin_of(task); noted && task.exchange().empty())
+        return *std::move(noted);
     return {std::string(task.exchange()), std::string(task.routing_key())};
 }
 
@@ -205,7 +204,7 @@ failure_record failure_of(const delivery& task) {
     failure_record result;
     if (const auto attempts = integer_in(headers, attempt_header))
         result.attempts = static_cast<std::uint64_t>(*attempts);
-    if (const auto status = integer_in(headers, exit_header))
+    if (const auto status = integer_in(headers, exit_header); status && std::in_range<int>(*status))
         result.exit_status = static_cast<int>(*status);
     result.error = text_in(headers, error_header);
     result.failed_at_s = timestamp_in(headers, failed_at_header);
@@ -222,6 +221,36 @@ failure_record failure_of(const delivery& task) {
 
 bool was_dead_lettered(const delivery& task) {
     return header_of(task, broker_headers::death).has_value();
+}
+
+std::vector<death_record> deaths_of(const delivery& task) {
+    std::vector<death_record> deaths;
+    for (const field_value entry : array_in(task.headers(), broker_headers::death)) {
+        const table_view fields = entry.as_table().value_or(table_view{});
+        death_record death{text_in(fields, "queue"), text_in(fields, "reason"), std::nullopt};
+        if (const array_view keys = array_in(fields, "routing-keys"); !keys.empty()) {
+            death.origin = {text_in(fields, "exchange"),
+                            std::string((*keys.begin()).as_string().value_or(""))};
+        }
+        if (!death.queue.empty())
+            deaths.push_back(std::move(death));
+    }
+    return deaths;
+}
+
+std::vector<std::string> noted_source_queues_of(const delivery& task) {
+    std::vector<std::string> queues;
+    for (const field_value entry : array_in(task.headers(), source_queues_header))
+        if (const auto name = entry.as_string())
+            queues.emplace_back(*name);
+    return queues;
+}
+
+std::optional<task_origin> noted_origin_of(const delivery& task) {
+    const table_view headers = task.headers();
+    if (!headers.find(exchange_header) || !headers.find(routing_key_header))
+        return std::nullopt;
+    return task_origin{text_in(headers, exchange_header), text_in(headers, routing_key_header)};
 }
 
 std::string source_queue_of(const delivery& task) {

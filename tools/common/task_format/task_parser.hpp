@@ -11,6 +11,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 /// Reads a task's state from its headers. Any publisher can set them, so a missing header or a
 /// value of the wrong type yields a default. *Lifetimes*: returned views refer to the argument.
@@ -80,6 +81,21 @@ struct failure_record {
 failure_record failure_of(const delivery& task);
 
 bool was_dead_lettered(const delivery& task);
+
+/// An entry of `x-death`.
+struct death_record {
+    std::string queue;
+    std::string reason;
+    std::optional<task_origin> origin; // how the message had reached that queue
+};
+
+/// The latest comes first.
+std::vector<death_record> deaths_of(const delivery& task);
+
+/// What a copy has saved in source_queues_header.
+std::vector<std::string> noted_source_queues_of(const delivery& task);
+/// What a copy has saved in exchange_header and routing_key_header.
+std::optional<task_origin> noted_origin_of(const delivery& task);
 
 /// The queue in which the task failed; "" if no worker recorded it. Several work queues can share
 /// one failed queue.

@@ -4,6 +4,7 @@
 #include <common/task_format/task_parser.hpp>
 #include <common/units/number.hpp>
 #include <queues/broker/queue_traits.hpp>
+#include <queues/browse/dead_letters.hpp>
 #include <queues/browse/unknown_outcome.hpp>
 #include <queues/stats/roll_call_locator.hpp>
 
@@ -24,6 +25,12 @@ message_copy copy_for_work_queue(const delivery& task, std::string_view login) {
     task_copy copy(task.properties(), note, "", login);
     copy.note_delay(delay_of(task, std::chrono::system_clock::now()).note);
     return copy.message();
+}
+
+/// Another application's queue may hold work, or dead letters.
+message_copy copy_for_foreign_queue(const delivery& task, std::string_view login) {
+    return browse::source_queues_of(task).empty() ? copy_for_work_queue(task, login)
+                                                  : browse::copy_to_keep(task, login);
 }
 
 /// True if the queue `name` exists and is declared as taskwire declares a failed queue. The name
@@ -127,6 +134,7 @@ asio::awaitable<source_queue> examine_source(client main_client, control_channel
     source.is_ours = co_await is_used_by_taskwire(control, queue, failed, version);
     if (!source.is_ours && failed != queue && failed != failed_queue_of(queue))
         source.is_ours = co_await is_our_failed_queue(control, failed_queue_of(queue), version);
+    source.may_hold_dead_letters = !source.is_ours || is_failed_queue_name(queue);
     co_return source;
 }
 
@@ -146,12 +154,17 @@ asio::awaitable<bool> check_leader(browse::queue_pass& pass, std::string queue) 
 asio::awaitable<void> read_source(client main_client, browse::queue_pass& pass,
                                   browse::pass_plan plan, pass_planner adapt) {
     const source_queue source = co_await examine_source(main_client, pass.copies(), plan.queue);
-    plan.keeping.copy =
-        is_failed_queue_name(source.name) ? browse::copy_to_keep : copy_for_work_queue;
+    plan.keeping.copy = source.is_ours ? copy_for_work_queue : copy_for_foreign_queue;
+    if (is_failed_queue_name(source.name))
+        plan.keeping.copy = browse::copy_to_keep;
     plan.keeping.may_have_workers = true;
     plan.is_classic = source.is_classic;
     plan.approve = std::bind_front(check_leader, std::ref(pass), source.name);
     adapt(source, plan);
+    if (plan.keeping.copy == nullptr && !source.is_classic) { // a requeue would drop these
+        plan.keeping.copy = browse::copy_to_keep;
+        plan.keeping.needs_copy = browse::has_exceeded_delivery_limit;
+    }
     const browse::pass_end end = co_await pass.run(main_client, plan);
     if (end == browse::pass_end::no_such_queue)
         throw advice_error(missing_queue(source.name));
@@ -216,6 +229,15 @@ bool check_overtaking(reporter& log, const std::string& queue, const task_search
                           queue),
               "run this command again when fewer of them arrive");
     return false;
+}
+
+void warn_of_low_priorities(reporter& log, const browse::queue_pass& pass,
+                            const std::string& queue) {
+    if (pass.may_have_missed_low_priorities())
+        log.important_warning(fmt::format(
+            "tasks arrived in '{}' during the search, and may hide tasks of a lower priority; to "
+            "search those too, stop the queue's producers and run this command again",
+            queue));
 }
 
 asio::awaitable<int> pass_over(session& session, client main_client, browse::queue_pass& pass,

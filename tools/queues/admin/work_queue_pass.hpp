@@ -14,9 +14,10 @@ namespace taskwire::tools::admin {
 struct source_queue {
     std::string name;
     bool is_classic = false;
-    bool is_requeue_free = false; // a requeue does not count towards a delivery limit
-    bool is_ours = false;         // taskwire uses the queue, so consumers understand copies
-    bool has_ttl = false;         // has x-message-ttl; a TTL from a policy is not detected
+    bool is_requeue_free = false;       // a requeue does not count towards a delivery limit
+    bool is_ours = false;               // taskwire uses the queue, so consumers understand copies
+    bool has_ttl = false;               // has x-message-ttl; a TTL from a policy is not detected
+    bool may_hold_dead_letters = false; // it is not known to be a work queue
 };
 
 /// Adjusts the plan of a pass to the properties of the queue that will be read. *Errors*: throws
@@ -42,6 +43,9 @@ bool check_search_is_complete(reporter& log, browse::queue_pass& pass, const std
 bool check_overlap(reporter& log, const std::string& queue, const task_search& search);
 /// The same for a search that queue_pass::was_overtaken().
 bool check_overtaking(reporter& log, const std::string& queue, const task_search& search);
+/// Call this if a search has found nothing. Warns if queue_pass::may_have_missed_low_priorities().
+void warn_of_low_priorities(reporter& log, const browse::queue_pass& pass,
+                            const std::string& queue);
 
 /// Makes a pass over a queue, unless reading could harm the queue. If `main_client` is null, the
 /// main connection is opened for the pass and closed afterwards. By default, tasks that stay in the

@@ -2,6 +2,7 @@
 
 #include <common/task_format/format.hpp>
 #include <common/task_format/task_parser.hpp>
+#include <queues/browse/dead_letters.hpp>
 
 #include <taskwire/wire.hpp>
 
@@ -11,10 +12,11 @@
 
 namespace taskwire::tools::browse {
 
-/// A message_copy drops the dead-letter headers, so the error and the time of the failure are saved
-/// in the headers that a worker would set.
+/// A message_copy drops the dead-letter headers, so the origin, the error and the time of the
+/// failure are saved in the headers that a worker would set.
 message_copy copy_to_keep(const delivery& task, std::string_view login) {
     message_copy copy(task.properties(), "", login);
+    save_origin(copy.headers(), task);
     const failure_record last_failure = failure_of(task);
     if (!last_failure.error.empty())
         append_if_absent(copy.headers(), error_header, last_failure.error);

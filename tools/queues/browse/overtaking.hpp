@@ -42,6 +42,8 @@ class overtaking {
     bool has_passed_end() const;
     /// True if some of the `start_count` tasks may still be unread.
     bool may_hide_tasks() const;
+    /// True if a task was read that is newer than the pass.
+    bool has_read_arrivals() const { return later_count_ > 0; }
 
   private:
     bool has_one_priority() const { return lowest_priority_ == highest_priority_; }

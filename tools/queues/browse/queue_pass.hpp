@@ -87,6 +87,11 @@ class queue_pass {
     bool has_overlapped() const { return has_overlapped_; }
     /// True if a search has stopped reading on, although new tasks may still hide older ones.
     bool was_overtaken() const { return was_overtaken_; }
+    /// True if a search has read new tasks, although no consumer took older ones. The new tasks may
+    /// then have overtaken some of a lower priority than any that was read.
+    bool may_have_missed_low_priorities() const {
+        return overtaking_.has_read_arrivals() && !was_overtaken_ && !has_company();
+    }
     /// True if the queue has nacked a copy, as a full queue does.
     bool was_copy_nacked() const { return returner_ && returner_->was_copy_nacked(); }
     /// The number of the signal that has stopped the pass, or 0.

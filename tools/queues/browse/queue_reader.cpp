@@ -124,6 +124,8 @@ bool queue_reader::is_full() const {
         pages_.back().at != stage::over) {
         return false;
     }
+    if (is_looking_ahead_)
+        return held_ >= held_count_max;
     const auto open =
         std::ranges::count_if(pages_, [](const page& each) { return each.held > each.pinned; });
     return open > 1 || (open > 0 && (is_in_parts_ || held_ > held_count_max / 2));

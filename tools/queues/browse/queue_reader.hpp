@@ -66,6 +66,8 @@ class queue_reader {
     bool is_full() const;
     /// From now on it holds as many as there are; after read_all_in_parts(), it stops instead.
     void hold_all() { (is_in_parts_ ? has_stopped_ : must_hold_all_) = true; }
+    /// While this is on, it is full only with held_count_max messages, whatever their size.
+    void look_ahead(bool is_on) { is_looking_ahead_ = is_on; }
     /// Lifts the limit, and holds at most half of the messages, so that the queue never looks
     /// empty.
     void read_all_in_parts();
@@ -157,6 +159,7 @@ class queue_reader {
     std::uint64_t held_elsewhere_ = 0;
     bool is_in_parts_ = false;
     bool must_hold_all_ = false;
+    bool is_looking_ahead_ = false;
     bool has_company_ = false;
     bool may_ask_ = true; // for the number of messages
     bool has_stopped_ = false;

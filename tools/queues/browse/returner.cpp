@@ -1,6 +1,7 @@
 #include <queues/browse/returner.hpp>
 
 #include <queues/broker/broker_version.hpp>
+#include <queues/browse/dead_letters.hpp>
 
 #include <asio/steady_timer.hpp>
 #include <fmt/format.h>
@@ -118,7 +119,7 @@ bool returner::is_requeueing_better() const {
         return rules_.prefers_requeue != nullptr &&
                rules_.prefers_requeue(each.message, copies_.login());
     };
-    const auto was_lost = [](const read_task& each) { return each.message.delivery_count() > 0; };
+    const auto was_lost = [](const read_task& each) { return has_failed_deliveries(each.message); };
     return !is_counted_ && !is_long_ && !has_replaced_ && std::ranges::any_of(tasks_, is_altered) &&
            std::ranges::none_of(tasks_, was_lost);
 }
@@ -195,12 +196,14 @@ asio::awaitable<bool> returner::copy(const std::vector<read_task>& group, std::s
         }
     }
     co_await copies_.drain();
-    if (!problem.empty() && (is_counted_ || (was_copy_nacked_ && rules_.may_have_workers))) {
+    const bool is_limited =
+        is_counted_ || std::ranges::any_of(group, has_exceeded_delivery_limit, &read_task::message);
+    if (!problem.empty() && (is_limited || (was_copy_nacked_ && rules_.may_have_workers))) {
         say_.warning_once(fmt::format(
             "'{}' does not accept copies of its tasks: {}; requeueing them instead, "
             "which {}",
             queue_, problem,
-            is_counted_ ? "counts towards the queue's delivery limit" : "can change their order"));
+            is_limited ? "counts towards the queue's delivery limit" : "can change their order"));
     }
     const bool are_confirmed = problem.empty();
     co_return are_confirmed;
@@ -246,10 +249,20 @@ asio::awaitable<void> returner::remove_copies() {
     }
 }
 
+void returner::report_copy(const delivery& original) {
+    if (rules_.copy != copy_to_keep || !is_foreign_dead_letter(original))
+        return;
+    say_.warning_once(fmt::format(
+        "dead letters in '{}' were replaced with copies, which have no x-death; their origin "
+        "is in the headers {}, {} and {}",
+        queue_, exchange_header, routing_key_header, source_queues_header));
+}
+
 void returner::settle(const std::vector<read_task>& group) {
     for (std::size_t i = 0; i < group.size(); ++i) {
         if (is_copied_[i]) {
             ++replaced_count_;
+            report_copy(group[i].message);
             ++queued_copies_[priority_of(group[i].message)];
             reader_.acknowledge(group[i].where, [this](settle_result result) {
                 may_have_duplicated_ |= result != settle_result::sent;

@@ -44,7 +44,9 @@ class returner {
     /// Call it when the reader is full.
     asio::awaitable<void> make_room();
     /// True if the unread tasks have to be added too, to keep the queue's order.
-    bool needs_the_rest() const { return can_replace_ || !is_long_; }
+    bool needs_the_rest() const {
+        return (can_replace_ && rules_.needs_copy == nullptr) || !is_long_;
+    }
     /// Call it when the reader has no surplus. What could not be replaced is kept in the reader.
     asio::awaitable<void> finish();
     /// Gives back the tasks themselves: for an end by a failure.
@@ -68,6 +70,7 @@ class returner {
     asio::awaitable<bool> copy(const std::vector<read_task>& group, std::size_t end);
     asio::awaitable<std::uint32_t> count_dropped(std::optional<std::uint32_t> before);
     asio::awaitable<void> remove_copies();
+    void report_copy(const delivery& original);
     void settle(const std::vector<read_task>& group);
 
     client client_;

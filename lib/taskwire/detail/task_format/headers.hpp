@@ -56,6 +56,8 @@ inline constexpr std::string_view stderr_header = "task-stderr";
 
 inline constexpr std::string_view exchange_header = "task-exchange";
 inline constexpr std::string_view routing_key_header = "task-routing-key";
+/// On the copy of a dead letter, the queues that its x-death named, the latest first.
+inline constexpr std::string_view source_queues_header = "task-source-queues";
 inline constexpr std::string_view crashes_header = "task-crashes";
 inline constexpr std::string_view redelivered_header = "task-redelivered";
 /// Also the prefix of every other header of a lease.

@@ -157,6 +157,27 @@ TEST_SUITE("failed task") {
         CHECK_FALSE(copy.properties().expiration.has_value());
     }
 
+    TEST_CASE(
+        "a copy has the route of a dead letter, unless a delay came first or a worker knew it") {
+        const auto death = [](const char* queue, const char* reason) {
+            return table{{"queue", queue}, {"reason", reason}, {"routing-keys", array{queue}}};
+        };
+        const auto key_of = [](const array& entries, table headers = {}) {
+            headers.append("x-death", entries);
+            const message_copy copy = browse::copy_to_keep(delivered(headers), "guest");
+            return origin_of(delivered_with(copy.properties())).routing_key;
+        };
+        CHECK(key_of(array{death("wait", "expired"), death("jobs", "rejected")}) == "jobs");
+        CHECK(key_of(array{death("jobs", "expired"), death("wait", "expired")}) == "jobs");
+        CHECK(key_of(array{death("jobs.retry.1000", "expired"), 7}) == "q");
+        CHECK(key_of(array{death("jobs", "expired")},
+                     {{"task-exchange", "events"}, {"task-routing-key", "first"}}) == "first");
+    }
+
+    TEST_CASE("an exit status that is too large is not cut to another one") {
+        CHECK_FALSE(describe(delivered({{"task-exit", std::int64_t{1} << 32U}})).exit_status);
+    }
+
     TEST_CASE("a copy that stays tells the same") {
         for (const table& headers : {notes(), deaths()}) {
             const delivery before = delivered(headers);

@@ -14,7 +14,7 @@ import pika
 
 import worker_support
 from harness.long_form import LONG
-from harness.paths import PRODUCER, WORKER
+from harness.paths import PRODUCER, TASKWIRE, WORKER
 from harness.process import spawn
 from terminal import needs_terminal
 from worker_support import PATIENCE_S, OwnBrokerCase, WorkerCase, until
@@ -495,6 +495,94 @@ class Retrying(FailedCase):
         _, err = process.communicate(timeout=PATIENCE_S)
         self.assertIn(process.returncode, (0, 130), err)
         self.until_count(3000, self.failed)
+
+
+class DeadLetters(FailedCase):
+    """Another program's queues, which dead-letter into a quorum queue with the broker's limits."""
+
+    def setUp(self):
+        super().setUp()
+        self.other = self.queue + "-other"
+        self.failed = self.queue + ".dlq"
+        self.channel.confirm_delivery()
+        self.channel.queue_declare(self.failed, durable=True, arguments={"x-queue-type": "quorum"})
+        self.addCleanup(self.channel.queue_delete, self.other)
+        for each in (self.queue, self.other):
+            self.channel.queue_declare(each, durable=True, arguments={
+                "x-queue-type": "quorum", "x-dead-letter-exchange": "", "x-dead-letter-routing-key": self.failed})
+            self.channel.queue_bind(each, "amq.topic", each + ".*")
+
+    def failed_command(self, *arguments):
+        return super().failed_command("--failed-queue", self.failed, *arguments)
+
+    def taskwire(self, *arguments):
+        return subprocess.run([TASKWIRE, *arguments, "--url", self.broker], capture_output=True, text=True,
+                              timeout=PATIENCE_S, check=True)
+
+    def dead_letter(self, queue, requeues=(False,), **properties):
+        count = self.count(self.failed)
+        self.channel.basic_publish("amq.topic", queue + ".refund", queue, pika.BasicProperties(**properties))
+        for requeue in requeues:
+            self.until_count(1, queue)
+            self.channel.basic_reject(self.channel.basic_get(queue)[0].delivery_tag, requeue)
+        self.until_count(count + 1, self.failed)
+
+    def origin_for_a_worker(self):
+        return self.work("--once", self.queue, "--shell", "echo $TASK_EXCHANGE $TASK_ROUTING_KEY")[0].decode().split()
+
+    def test_a_list_keeps_the_origin(self):
+        self.dead_letter(self.queue)
+        self.dead_letter(self.queue)
+        reports = [self.run_failed("ls")[1].count("replaced with copies") for _ in range(2)]
+        headers = self.take(self.failed)[1].headers
+        if self.version >= (4, 3):
+            self.assertEqual((reports, headers["x-death"][0]["routing-keys"]), ([0, 0], [self.queue + ".refund"]))
+        else:
+            self.assertEqual(reports, [1, 0])
+            names = ("task-exchange", "task-routing-key", "task-source-queues", "task-queue")
+            self.assertEqual([headers.get(each) for each in names],
+                             ["amq.topic", self.queue + ".refund", [self.queue], None])
+
+    def test_reading_keeps_a_message_that_has_exceeded_the_delivery_limit(self):
+        if self.version < (4, 3):
+            self.skipTest("a dead letter keeps its delivery count from RabbitMQ 4.3 on")
+        for command in (("failed", self.queue, "--failed-queue", self.failed), ("peek", self.failed),
+                        ("move", "--match", "nothing", self.failed, self.other)):
+            self.dead_letter(self.queue, requeues=[True] * 21)
+            self.assertIn("replaced with copies", self.taskwire(*command).stderr)
+            self.assertEqual(self.take(self.failed)[1].headers["task-routing-key"], self.queue + ".refund")
+            self.assertEqual(self.count(self.failed), 0)
+
+    def test_a_task_that_has_expired_is_replayed_with_its_routing_key(self):
+        for command in (("failed", self.queue, "--failed-queue", self.failed, "retry", "all"),
+                        ("move", self.failed, self.queue)):
+            self.dead_letter(self.queue, requeues=(), expiration="1")
+            self.taskwire(*command)
+            self.assertEqual(self.origin_for_a_worker(), ["amq.topic", self.queue + ".refund"])
+
+    def test_all_leaves_the_messages_of_other_queues(self):
+        self.dead_letter(self.other)
+        for action, summary, remedy in (("rm", "1 deleted", "purge"), ("retry", "1 retried", "move")):
+            self.dead_letter(self.queue)
+            self.assertEqual(len(self.listed()), 2)
+            err = self.run_failed(action, "all", *["--yes"] * (action == "rm"))[1]
+            self.assertRegex(err, f"(?s)skipped 1 task of queue '{self.other}'.*taskwire {remedy} .*{summary}")
+        self.assertEqual([self.take(each)[2].decode() for each in (self.queue, self.failed)], [self.queue, self.other])
+
+    def test_all_replays_another_queue_if_no_message_is_its_own(self):
+        self.dead_letter(self.other)
+        self.assertIn(f"retried dead letters of '{self.other}'", self.run_failed("retry", "all")[1])
+        self.assertEqual(self.origin_for_a_worker(), ["amq.topic", self.other + ".refund"])
+
+    def test_the_first_900_messages_decide(self):
+        unconfirmed = self.connection.channel()
+        for other_count, summary in ((899, "1 retried"), (900, "901 retried")):
+            self.channel.queue_purge(self.failed)
+            for queue in [self.other] * other_count + [self.queue]:
+                unconfirmed.basic_publish("", self.failed, b"", pika.BasicProperties(headers={
+                    "x-death": [{"queue": "wait", "reason": "expired"}, {"queue": queue, "reason": "rejected"}]}))
+            self.until_count(other_count + 1, self.failed)
+            self.assertEqual(self.run_failed("retry", "all")[1].splitlines()[-1], summary)
 
 
 class Deleting(FailedCase):

@@ -63,6 +63,14 @@ class UrgentArrivals(SelectionCase):
         self.search([["new"] * 10], "move", "--match", "wanted", self.queue, self.failed)
         self.assertEqual(self.bodies(self.failed), WANTED)
 
+    def test_a_search_without_a_match_warns_if_it_has_read_arrivals(self):
+        for command in (("cancel", "-y", self.queue), ("peek", self.queue), ("move", self.queue, self.failed)):
+            for timestamp in (1, LATER):
+                self.channel.queue_purge(self.queue)
+                self.publish(*numbers(3), timestamp=timestamp)
+                err = self.taskwire(*command, "--match", "wanted")[1]
+                self.assertEqual("lower priority" in err, timestamp == LATER, err)
+
     def test_arrivals_with_the_priority_of_the_first_tasks(self):
         self.publish(*numbers(20), priority=9, timestamp=1)
         self.publish(*WANTED)

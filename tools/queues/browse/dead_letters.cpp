@@ -1,0 +1,74 @@
+#include <queues/browse/dead_letters.hpp>
+
+#include <common/task_format/task_parser.hpp>
+#include <queues/broker/related_queues.hpp>
+
+#include <algorithm>
+#include <utility>
+
+namespace taskwire::tools::browse {
+
+namespace {
+
+std::vector<death_record> deaths_in_sources(const delivery& message) {
+    std::vector<death_record> deaths = deaths_of(message);
+    std::erase_if(deaths, [](const death_record& each) { return is_timer_queue(each.queue); });
+    return deaths;
+}
+
+std::string last_death_reason(const delivery& message) {
+    const std::vector<death_record> deaths = deaths_of(message);
+    return deaths.empty() ? "" : deaths.front().reason;
+}
+
+} // namespace
+
+std::vector<std::string> source_queues_of(const delivery& message) {
+    std::vector<std::string> queues;
+    const auto add = [&queues](const std::string& queue) {
+        if (std::ranges::count(queues, queue) == 0)
+            queues.push_back(queue);
+    };
+    std::ranges::for_each(deaths_in_sources(message), add, &death_record::queue);
+    std::ranges::for_each(noted_source_queues_of(message), add);
+    return queues;
+}
+
+/// The earliest death counts. But an expiry that another death follows was only a delay.
+task_origin origin_before_death(const delivery& message) {
+    std::vector<death_record> deaths = deaths_in_sources(message);
+    while (deaths.size() > 1 && deaths.back().reason == "expired")
+        deaths.pop_back();
+    if (deaths.empty())
+        return origin_of(message);
+    return noted_origin_of(message).value_or(deaths.back().origin.value_or(origin_of(message)));
+}
+
+void save_origin(table& headers, const delivery& message) {
+    if (!message.exchange().empty() || !deaths_in_sources(message).empty()) {
+        const task_origin origin = origin_before_death(message);
+        append_if_absent(headers, exchange_header, origin.exchange);
+        append_if_absent(headers, routing_key_header, origin.routing_key);
+    }
+    array names;
+    for (const std::string& queue : source_queues_of(message))
+        names.append(queue);
+    if (!names.view().empty())
+        headers.erase(source_queues_header).append(source_queues_header, names);
+}
+
+bool is_foreign_dead_letter(const delivery& message) {
+    return !deaths_in_sources(message).empty() && !has_task_header(message) &&
+           !message.headers().find(sequence_header);
+}
+
+bool has_failed_deliveries(const delivery& message) {
+    return message.redelivered() &&
+           message.delivery_count() > (last_death_reason(message) == "rejected" ? 1U : 0U);
+}
+
+bool has_exceeded_delivery_limit(const delivery& message) {
+    return has_failed_deliveries(message) && last_death_reason(message) == "delivery_limit";
+}
+
+} // namespace taskwire::tools::browse
