@@ -152,7 +152,7 @@ taskwire_add_folder(commands/worker
         intake/in_flight.cpp intake/queue_consumer.cpp intake/queue_setup.cpp
         options/child_options.cpp options/command_check.cpp options/command_warnings.cpp
         options/help_text.cpp options/option_table.cpp options/options.cpp
-        options/result_options.cpp options/scheduling_options.cpp
+        options/result_options.cpp options/scheduling_options.cpp options/shell_syntax.cpp
         publish/copy_publisher.cpp publish/failing_replies.cpp publish/lease_client.cpp
         publish/result_publisher.cpp
         report/event_json.cpp report/event_text.cpp report/metrics.cpp report/monitor.cpp

@@ -78,6 +78,7 @@ config_entry read_entry(std::string_view text, const std::string& place) {
     } else {
         result.value = without_comment(value);
         result.comment = value.substr(find_comment(value));
+        result.uncut_value = result.comment.empty() ? "" : value;
     }
     return result;
 }

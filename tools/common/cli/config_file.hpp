@@ -12,6 +12,7 @@ struct config_entry {
     std::string value;
     std::string place;   // file:line, for messages
     std::string comment; // behind the value; "" if there is none, or if quotes tell them apart
+    std::string uncut_value = {}; // with that comment
     bool is_in_section = false;
 };
 

@@ -48,6 +48,35 @@ class Pitfalls(AdminCase):
             self.assertNotIn("'&>'", self.warnings("--shell " + shlex.quote(each)), each)
         self.assertNotIn("'&>'", self.warnings("bash -c 'job &>log'"))
 
+    def test_a_comment_must_not_cut_the_job_off_a_shell_setting(self):
+        config = pathlib.Path(self.folder.name, "worker.conf")
+
+        def start(line, *arguments, expect):
+            config.write_text(f"shell = {line}\n")
+            return self.work("--must-exist", "--config", config, self.queue, *arguments, expect=expect)[1]
+        for each in ("cd /x", "export A=1", "set -e; umask 077", ". ./env 2>&1", "A='b c' B=$(cat | tr a b)",
+                     "A=`id -u`", "cd /x || exit 1", "cd /x && A=1"):
+            quote = '"' if "'" in each else "'"
+            self.assertIn(f"shell = {quote}{each} ; ./job{quote}\n", start(each + " ; ./job", expect=64))
+        self.assertIn("remove the space", start("""cd "/x" ; ./job 'a'""", expect=64))
+        for each in ("./job", "A=1 ./job", "cd /x && ./job", "cd /x; ./job", "cdrecord", "./a=b", "exit 0"):
+            self.assertIn("starts a comment", start(each + " ; a comment", expect=78))
+        start("cd /x ; ./job", "--shell", "./job", expect=78)
+        self.given("a")
+        config.write_text("shell = 'cd / ; pwd'\n")
+        self.assertEqual(self.work("--config", config, "--once", self.queue)[0], b"/\n")
+
+    def test_an_option_that_has_no_effect_gets_a_warning(self):
+        def warnings(arguments):
+            return self.work("--must-exist", self.queue, *arguments.split(), expect=78)[1]
+        for each in ("true --exit-when-empty --pass-url", "true a --exit-when-idle=1s -- b"):
+            self.assertEqual(warnings(each).count("comes after COMMAND"), 1, each)
+        for each in ("-- true --exit-when-empty", "true -- --exit-when-empty", "true --timeout 1s --once",
+                     "--exit-when-empty true", "--shell true --exit-when-empty", "env taskwire worker --stay-open"):
+            self.assertNotIn("comes after COMMAND", warnings(each), each)
+        for each, count in (("true", 1), ("--batch 2 true", 1), ("--stay-open true", 0), ("", 0)):
+            self.assertEqual(warnings("--prefetch 5 " + each).count("--prefetch has no effect"), count, each)
+
     def test_an_id_that_is_invented_for_a_redelivery_gets_one_warning(self):
         self.declare()
         for message_id, is_redelivered, command, count in ((None, True, ["true"], 1), (None, False, ["true"], 0),

@@ -1,5 +1,6 @@
 #include <commands/worker/options/command_warnings.hpp>
 
+#include <commands/worker/options/shell_syntax.hpp>
 #include <commands/worker/runners/substitution.hpp>
 #include <commands/worker/runners/task_fields.hpp>
 
@@ -22,32 +23,6 @@ std::string injection_warning(const worker_options& options) {
     return fmt::format(R"('{0}' is part of a shell line, so a task can inject code there; )"
                        R"(write sh -c 'LINE' sh {0} and use "$1")",
                        placeholder);
-}
-
-/// A shell line with `_` for each character that is quoted, escaped or in a comment. It ends
-/// at a here-document.
-std::string shell_syntax_of(std::string_view line) {
-    std::string syntax = " ";
-    char closer = '\0'; // of the present quotation or comment
-    bool is_escaped = false;
-    for (const char each : line) {
-        const bool is_literal = is_escaped || closer != '\0';
-        if (is_escaped)
-            is_escaped = false;
-        else if (each == '\\' && (closer == '\0' || closer == '"'))
-            is_escaped = true;
-        else if (closer != '\0')
-            closer = each == closer ? '\0' : closer;
-        else if (each == '\'' || each == '"')
-            closer = each;
-        else if (each == '#' &&
-                 std::string_view(" \t\n;").find(syntax.back()) != std::string_view::npos)
-            closer = '\n';
-        syntax += is_literal && each != '\n' ? '_' : each;
-        if (syntax.ends_with("<<"))
-            break;
-    }
-    return syntax;
 }
 
 /// Asks /bin/sh itself, because bash and some builds of BusyBox know `&>`.

@@ -4,6 +4,7 @@
 #include <commands/worker/options/option_table.hpp>
 #include <commands/worker/options/result_options.hpp>
 #include <commands/worker/options/scheduling_options.hpp>
+#include <commands/worker/options/shell_syntax.hpp>
 #include <commands/worker/runners/substitution.hpp>
 #include <common/process/command.hpp>
 #include <queues/broker/queues.hpp>
@@ -12,6 +13,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <array>
 
 namespace taskwire::tools::worker {
 
@@ -32,6 +34,46 @@ void warn_of_placeholder(const std::string& shell_line, worker_options& options)
                             "Read the body from stdin, or write sh -c 'LINE' sh {0} and use $1. If "
                             "{0} is meant for another program, add -I ''",
                             each));
+            return;
+        }
+    }
+}
+
+/// `shell = cd /srv ; ./job` would acknowledge every task without running the job.
+void refuse_cut_shell_line(const command_line& line) {
+    const auto found = line.cut.find("--shell");
+    if (found == line.cut.end() || !is_only_setup(found->second.value))
+        return;
+    const sourced_value& setting = found->second;
+    const char quote = setting.uncut_value.find('\'') == std::string::npos ? '\'' : '"';
+    throw usage_error(
+        fmt::format("{}: a comment cuts the value of 'shell' to `{}`, which runs no job; {}",
+                    setting.place, setting.value,
+                    setting.uncut_value.find(quote) == std::string::npos
+                        ? fmt::format("write: shell = {0}{1}{0}", quote, setting.uncut_value)
+                        : "remove the space before each ';' that is part of the command"));
+}
+
+/// Only names that other programs hardly use are reported, because COMMAND may have its own
+/// --timeout or --once.
+void warn_of_late_option(const std::vector<std::string>& arguments, worker_options& options) {
+    static constexpr auto distinctive = std::to_array<std::string_view>(
+        {"--ack-deadline",    "--batch-wait",     "--child-max-memory", "--child-max-tasks",
+         "--exit-when-empty", "--exit-when-idle", "--fail-codes",       "--failed-queue",
+         "--final-newline",   "--max-crashes",    "--no-roll-call",     "--on-lost",
+         "--ordinary-queues", "--pass-url",       "--pause-check",      "--require-command",
+         "--share-stderr",    "--shared-burst",   "--shared-jobs",      "--shared-limit",
+         "--shared-rate",     "--stay-open",      "--stop-codes"});
+    const auto dashes = std::ranges::find(arguments, "--");
+    for (auto word = arguments.end() - std::ssize(options.command); word < dashes; ++word) {
+        if (word->substr(word->rfind('/') + 1).starts_with("taskwire"))
+            return; // the rest is meant for that one
+        const std::string name = word->substr(0, word->find('='));
+        if (std::ranges::count(distinctive, name) > 0) {
+            options.shared.warnings.push_back(
+                fmt::format("{} comes after COMMAND, so '{}' gets it; put the worker's options "
+                            "before COMMAND, or -- before COMMAND if that is intended",
+                            name, options.command.front()));
             return;
         }
     }
@@ -82,6 +124,7 @@ void complete(worker_options& options, const raw_options& raw, const command_lin
                 fmt::format("unexpected argument '{}'; --shell already gives the command",
                             options.command.front()));
         }
+        refuse_cut_shell_line(line);
         options.command = shell_command(raw.shell_line);
         warn_of_placeholder(raw.shell_line, options);
         options.body_placeholder.clear(); // a body could be code
@@ -94,6 +137,9 @@ void complete(worker_options& options, const raw_options& raw, const command_lin
         options.drain_timeout = instance_drain_timeout;
     if (options.skips_roll_call || !options.runs_commands())
         warn_if_typed(line, {"--share-stderr"}, "without a command and the roll call",
+                      options.shared.warnings);
+    if (options.runner() == runner_kind::process)
+        warn_if_typed(line, {"--prefetch"}, "on a command without --stay-open; see --jobs",
                       options.shared.warnings);
     check_child_options(line, options);
     check_no_stdin(line, options);
@@ -129,6 +175,7 @@ std::optional<std::string> parse_worker_options(const std::vector<std::string>& 
     if (line.answer)
         return line.answer;
     read_operands(arguments, line, raw.scheduling, options);
+    warn_of_late_option(arguments, options);
     complete(options, raw, line);
     options.is_breaker_explicit = line.given.contains("--breaker");
     if (line.given.contains("--start-timeout"))
