@@ -25,7 +25,9 @@ zone zone::named(std::string_view name) {
     // The zones in right/ are refused, because they expect a clock that counts leap seconds.
     if (result.name_.empty() || result.name_.starts_with("right/"))
         throw usage_error(fmt::format(
-            "unknown time zone '{}'; use a name such as Europe/Berlin, or install tzdata", name));
+            "unknown time zone '{}'; use a name such as Europe/Berlin, or install tzdata "
+            "(for a name such as US/Eastern, tzdata-legacy)",
+            name));
     return result;
 }
 

@@ -99,9 +99,11 @@ std::string parse_time_point(std::string_view text, wall_time& out) {
     if (!from.is_good() || !from.is_at_end() || parts.tm_mday != day)
         return fmt::format("'{}' is not a time such as 2026-12-24T18:00Z", text);
     if (const std::string zone = is_local ? missing_time_zone() : ""; !zone.empty())
-        return fmt::format("'{}' is a local time, but the time zone '{}' was not found; add an "
-                           "offset such as Z or +01:00, correct $TZ, or install tzdata",
-                           text, zone);
+        return fmt::format(
+            "'{}' is a local time, but the time zone '{}' was not found; add an "
+            "offset such as Z or +01:00, correct $TZ, or install tzdata (for a name such as "
+            "US/Eastern, tzdata-legacy)",
+            text, zone);
     out = wall_time{std::chrono::seconds{seconds}} + fraction - offset;
     return {};
 }

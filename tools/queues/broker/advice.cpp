@@ -12,6 +12,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <cstdlib>
 #include <optional>
 
 namespace taskwire::tools {
@@ -345,16 +346,24 @@ advice_context make_advice_context(std::string tool, const connect_options& to, 
     std::string hosts;
     for (const endpoint& each : to.endpoints)
         hosts += (hosts.empty() ? "" : ", ") + to_string(each);
-    return {std::move(tool), std::move(hosts), to.protocol.credentials.user,
-            to.protocol.virtual_host, std::move(queue)};
+    const char* const url = std::getenv("AMQP_URL");
+    const bool lacks_workers_url = std::getenv("TASK_SLOT") != nullptr &&
+                                   (url == nullptr || *url == '\0') && hosts == "localhost:5672";
+    return {std::move(tool),          std::move(hosts), to.protocol.credentials.user,
+            to.protocol.virtual_host, std::move(queue), lacks_workers_url};
 }
 
 advice advise(std::error_code code, std::string_view text, const advice_context& context) {
     if (code.category() == reply_category())
         return on_reply_code({code, std::string(text), !text.empty(), {}}, context);
-    if (code.category() == taskwire_category())
-        return on_our_code(static_cast<errc>(code.value()), text, context);
-    return on_system_code(code, context);
+    advice result = code.category() == taskwire_category()
+                        ? on_our_code(static_cast<errc>(code.value()), text, context)
+                        : on_system_code(code, context);
+    if (context.lacks_workers_url && (is_failure_to_connect(code) || code == errc::login_refused ||
+                                      code == std::errc::address_not_available))
+        result.remedy = "a task's command does not inherit the broker's URL; give its worker "
+                        "--pass-url, or set --url";
+    return result;
 }
 
 advice advise(const error& fault, const advice_context& context) {

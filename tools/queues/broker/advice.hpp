@@ -19,6 +19,8 @@ struct advice_context {
     std::string user;
     std::string vhost;
     std::string queue; // "" if there is none
+    /// True in a task's command that uses the default broker, because it got no URL.
+    bool lacks_workers_url = false;
 };
 
 advice_context make_advice_context(std::string tool, const connect_options& to, std::string queue);

@@ -175,6 +175,9 @@ TEST_CASE("a mistake names its line and field") {
         {"@reboot q", "'@reboot' is not"},
         {"MAILTO=ann", "only CRON_TZ"},
         {"CRON_TZ=Europe", "unknown time zone"},
+        {"CRON_TZ=US/Nowhere",
+         "unknown time zone 'US/Nowhere'; use a name such as Europe/Berlin, or install tzdata (for "
+         "a name such as US/Eastern, tzdata-legacy)"},
         {"CRON_TZ=UTC+2", "unknown time zone"},
         {"CRON_TZ=", "unknown time zone"}};
     for (const auto& each : mistakes) {

@@ -1,3 +1,5 @@
+#include "tools/support/scoped_environment.hpp"
+
 #include <queues/broker/advice.hpp>
 #include <queues/broker/errors.hpp>
 
@@ -17,6 +19,23 @@ advice of(std::error_code code, std::string_view text = {}) {
 }
 
 } // namespace
+
+TEST_CASE("a task's command that lacks the worker's URL is told of --pass-url") {
+    const auto names_option = [](const char* url, std::error_code code) {
+        const auto broker = taskwire::connect_options::from_uri(url);
+        return advise(code, "", make_advice_context("taskwire", broker, "q"))
+                   .remedy.find("--pass-url") != std::string::npos;
+    };
+    const scoped_environment no_url("AMQP_URL", "");
+    CHECK_FALSE(names_option("amqp://localhost", asio::error::connection_refused));
+    const scoped_environment task("TASK_SLOT", "1");
+    CHECK(names_option("amqp://localhost", asio::error::connection_refused));
+    CHECK(names_option("amqp://localhost", errc::login_refused));
+    CHECK_FALSE(names_option("amqp://localhost", errc::heartbeat_missed));
+    CHECK_FALSE(names_option("amqp://mq1", asio::error::connection_refused));
+    const scoped_environment url("AMQP_URL", "amqp://localhost");
+    CHECK_FALSE(names_option("amqp://localhost", asio::error::connection_refused));
+}
 
 TEST_CASE("login refused") {
     const auto said = of(errc::login_refused, "ACCESS_REFUSED - Login was refused");
