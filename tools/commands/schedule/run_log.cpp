@@ -1,6 +1,7 @@
 #include <commands/schedule/run_log.hpp>
 
 #include <common/cli/log_record.hpp>
+#include <common/console/journal.hpp>
 #include <common/health/metric_label.hpp>
 
 #include <fmt/format.h>
@@ -82,14 +83,15 @@ void run_log::log_skipped(const entry& source, const skipped_runs& runs) {
     if (!is_json_)
         log_.warning(text);
     else if (log_.verbosity() >= 0)
-        log_.line().print(log_record("warning", "skipped")
-                              .text("queue", source.queue)
-                              .text("name", source.name)
-                              .text("first", first)
-                              .text("last", last)
-                              .number("count", runs.count, is_counted)
-                              .text("message", text)
-                              .line());
+        log_.line().print(
+            with_journal_priority("warning", log_record("warning", "skipped")
+                                                 .text("queue", source.queue)
+                                                 .text("name", source.name)
+                                                 .text("first", first)
+                                                 .text("last", last)
+                                                 .number("count", runs.count, is_counted)
+                                                 .text("message", text)
+                                                 .line()));
 }
 
 std::string run_log::metrics(bool is_connected, bool is_ready, bool has_reload_failed) const {

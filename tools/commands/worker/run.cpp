@@ -12,6 +12,7 @@
 #include <common/process/command.hpp>
 #include <common/process/descendants.hpp>
 #include <common/process/environment.hpp>
+#include <common/process/file_limit.hpp>
 #include <common/process/interpreter.hpp>
 
 #include <fmt/format.h>
@@ -77,6 +78,21 @@ bool can_execute_command(const worker_options& options, reporter& log) {
     return reason.empty();
 }
 
+/// A running command takes two output pipes, a pidfd and the pipe for the error of exec. A
+/// long-lived one also has a pipe as its stdin.
+void provide_open_files(const worker_options& options, reporter& log) {
+    constexpr std::uint64_t own_count = 32;    // with those of a command that is just starting
+    constexpr std::uint64_t spare_count = 256; // for health checks, and background processes' pipes
+    const std::uint64_t needed = own_count + options.jobs * (options.stays_open ? 5 : 4);
+    const std::uint64_t limit = raise_file_limit(needed + spare_count);
+    if (limit < needed) {
+        log.important_warning(fmt::format(
+            "--jobs {} needs up to {} open files, but the limit is {}; lower --jobs, or raise the "
+            "hard limit (ulimit -Hn, or LimitNOFILE= under systemd)",
+            options.jobs, needed, limit));
+    }
+}
+
 } // namespace
 
 int run(const invocation& call) {
@@ -94,6 +110,8 @@ int run(const invocation& call) {
         out.says.important_warning(warning);
     if (options.runs_commands() && !can_execute_command(options, out.says))
         return to_int(exit_code::configuration);
+    if (options.runs_commands())
+        provide_open_files(options, out.says);
     worker work(out.io, options, to, out.says,
                 std::make_shared<descendants>(out.io.get_executor()));
     return work.run();

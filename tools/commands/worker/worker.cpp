@@ -2,6 +2,7 @@
 
 #include <commands/worker/options/scheduling_options.hpp>
 #include <commands/worker/report/event_json.hpp>
+#include <common/console/journal.hpp>
 #include <common/io/escalate.hpp>
 #include <common/process/descendants.hpp>
 
@@ -35,8 +36,9 @@ std::function<std::string()> make_watchdog_message(const worker_options& options
             "the worker did not stop in time; killing its commands and exiting";
         constexpr std::string_view remedy =
             "this is a bug, please report it; the broker redelivers the unfinished tasks";
-        return is_json ? message_json("error", problem, remedy)
-                       : fmt::format("{}: {}\n  {}\n", prefix, problem, remedy);
+        return with_journal_priority(
+            "error", is_json ? message_json("error", problem, remedy)
+                             : fmt::format("{}: {}\n  {}\n", prefix, problem, remedy));
     };
 }
 
@@ -78,7 +80,8 @@ worker::worker(asio::io_context& io, const worker_options& options, const connec
         limits_.emplace_back(parts_, each, [this](const advice& why) { fail(why); });
     over_.on_channel_shortage(std::bind_front(&worker::on_channel_shortage, this));
     out_.on_failure([this](std::error_code why) { on_output_failure(why); });
-    if (say_.line().enabled() && ::isatty(STDOUT_FILENO) == 1)
+    // The journal reads a priority only at the start of a line.
+    if ((say_.line().enabled() && ::isatty(STDOUT_FILENO) == 1) || is_journal(STDOUT_FILENO))
         say_.line().share_terminal_with(out_);
 }
 

@@ -1,5 +1,7 @@
 #include <common/console/redrawn_line.hpp>
 
+#include <common/io/carriage_return.hpp>
+
 #include <utility>
 
 namespace taskwire::tools {
@@ -12,12 +14,19 @@ constexpr std::string_view erase_sequence = "\r\x1b[K";
 
 void redrawn_line::share_terminal_with(output& other) {
     other.before_write([this] { erase(); });
-    other.after_write([this](std::string_view bytes) { is_mid_line_ = !bytes.ends_with('\n'); });
+    other.after_write([this](std::string_view bytes) { follow_cursor(bytes); });
+}
+
+void redrawn_line::follow_cursor(std::string_view bytes) {
+    const bool is_same_line = bytes.find('\n') == std::string_view::npos;
+    is_displaced_ = is_lent_ && ((is_displaced_ && is_same_line) || ends_in_redrawn_line(bytes));
+    is_mid_line_ = !bytes.ends_with('\n');
 }
 
 /// While messages are unread there is no update: its numbers would be old when they are read.
 bool redrawn_line::due(clock::time_point now) const {
-    return enabled_ && to_.pending() == 0 && (!ever_drawn_ || now - drawn_at_ >= interval);
+    return enabled_ && !is_displaced_ && to_.pending() == 0 &&
+           (!ever_drawn_ || now - drawn_at_ >= interval);
 }
 
 void redrawn_line::update(std::string_view line, clock::time_point now) {
@@ -41,12 +50,23 @@ void redrawn_line::print(std::string_view text) {
 }
 
 void redrawn_line::forward(std::string_view bytes) {
-    if (!enabled_)
+    if (!enabled_) {
         to_.forward(bytes);
-    else if (bytes.ends_with('\n'))
+    } else if (is_displaced_ || (is_lent_ && ends_in_redrawn_line(bytes))) {
+        erase();
+        is_displaced_ ? to_.print(bytes) : write(bytes);
+        follow_cursor(bytes);
+    } else if (bytes.ends_with('\n')) {
         print(bytes);
-    else
+    } else {
         print(std::string(bytes) + "\n");
+    }
+}
+
+void redrawn_line::reclaim() {
+    is_lent_ = false;
+    if (is_displaced_)
+        write({});
 }
 
 void redrawn_line::erase() {
@@ -57,6 +77,7 @@ void redrawn_line::erase() {
 }
 
 void redrawn_line::write(std::string_view text) {
+    is_displaced_ = false;
     if (std::exchange(is_mid_line_, false))
         to_.control("\n");
     to_.print(text);

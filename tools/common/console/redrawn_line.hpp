@@ -58,16 +58,25 @@ class redrawn_line {
     /// the line is not enabled, the bytes stay as they are.
     void forward(std::string_view bytes);
 
+    /// Lets one other program redraw a line of its own with carriage returns. While such a line is
+    /// unfinished, it takes the place of ours, and forward() adds no newline to it.
+    void lend() { is_lent_ = enabled_; }
+    /// Ends that, and the other program's unfinished line.
+    void reclaim();
+
     /// Removes the line, until the next update().
     void erase();
 
   private:
     void write(std::string_view text);
+    void follow_cursor(std::string_view bytes);
 
     stderr_buffer to_;
     bool enabled_;
     bool ever_drawn_ = false;
     bool is_mid_line_ = false; // the cursor, after the other output's last write
+    bool is_lent_ = false;
+    bool is_displaced_ = false; // by the line that the other program redraws
     clock::time_point drawn_at_;
     std::string shown_; // "" = nothing is on the screen
 };

@@ -1,5 +1,6 @@
 #include <common/console/reporter.hpp>
 
+#include <common/console/journal.hpp>
 #include <common/console/password_mask.hpp>
 
 #include <taskwire/printable.hpp>
@@ -59,7 +60,7 @@ void reporter::say(std::string_view level, std::string_view message, std::string
     const std::string text = mask_passwords(message);
     const std::string more = mask_passwords(remedy);
     if (format_ != nullptr)
-        return line_.print(format_(level, text, more));
+        return line_.print(with_journal_priority(level, format_(level, text, more)));
     const std::string_view color = level == "error" ? red : level == "warning" ? yellow : uncolored;
     std::string out = tool_ + ": " + printable(text);
     if (color_ && !color.empty())
@@ -67,7 +68,7 @@ void reporter::say(std::string_view level, std::string_view message, std::string
     out += "\n";
     if (!more.empty())
         out += "  " + printable(more) + "\n";
-    line_.print(out);
+    line_.print(with_journal_priority(level, std::move(out)));
 }
 
 } // namespace taskwire::tools

@@ -1,5 +1,7 @@
 #include <common/console/stderr_buffer.hpp>
 
+#include <common/console/journal.hpp>
+
 #include <fmt/format.h>
 
 #include <fcntl.h>
@@ -119,7 +121,8 @@ void stderr_buffer::write_notice() {
     const std::uint64_t count = std::exchange(dropped_count_, 0);
     notices_.push_back({out_.queued(), count});
     const std::string text = fmt::format("[{} lines dropped: they were not read in time]", count);
-    out_.write_at_once(format_ != nullptr ? format_("warning", text, {}) : text + "\n");
+    out_.write_at_once(with_journal_priority(
+        "warning", format_ != nullptr ? format_("warning", text, {}) : text + "\n"));
 }
 
 /// Enlarges the pipe and writes the unread text into it, because the reader may resume after this

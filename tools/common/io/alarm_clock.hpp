@@ -12,11 +12,12 @@ namespace taskwire::tools {
 /// A timer for the deadline of a machine that may be woken too early: it is set again only if
 /// something is due earlier, so a deadline that moves on with each task costs nothing.
 /// *Lifetimes*: it must outlive the run of its event loop. *Thread safety*: none.
-class alarm_clock {
+template <class Timer>
+class basic_alarm_clock {
   public:
-    using time_point = asio::steady_timer::time_point;
+    using time_point = typename Timer::time_point;
 
-    explicit alarm_clock(const asio::any_io_executor& executor) : timer_(executor) {}
+    explicit basic_alarm_clock(const asio::any_io_executor& executor) : timer_(executor) {}
 
     /// Calls `ring` at that time, unless it is set for an earlier one. time_point::max() is never.
     template <class Function>
@@ -39,8 +40,10 @@ class alarm_clock {
     }
 
   private:
-    asio::steady_timer timer_;
+    Timer timer_;
     time_point set_for_ = time_point::max();
 };
+
+using alarm_clock = basic_alarm_clock<asio::steady_timer>;
 
 } // namespace taskwire::tools

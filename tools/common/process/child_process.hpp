@@ -2,6 +2,7 @@
 
 #include <common/io/unique_fd.hpp>
 #include <common/process/child.hpp>
+#include <common/process/command_clock.hpp>
 #include <common/process/descendants.hpp>
 #include <common/process/output_pipe.hpp>
 #include <common/process/spawn.hpp>
@@ -9,7 +10,6 @@
 #include <taskwire/proto/growing_pause.hpp>
 
 #include <asio/posix/stream_descriptor.hpp>
-#include <asio/steady_timer.hpp>
 
 #include <chrono>
 #include <memory>
@@ -22,7 +22,7 @@ namespace taskwire::tools {
 /// The state of a child. It outlives the child object while operations are in progress.
 class child::process {
   public:
-    using clock = std::chrono::steady_clock;
+    using clock = command_clock;
     using descriptor = asio::posix::stream_descriptor;
 
     process(const asio::any_io_executor& executor, child_spec spec, done_handler done)
@@ -94,11 +94,11 @@ class child::process {
     output_pipe out_;
     output_pipe err_;
     std::vector<output_pipe*> unread_; // until read_on()
-    asio::steady_timer exit_timer_;    // to the next look for its exit, without a pidfd
+    command_timer exit_timer_;         // to the next look for its exit, without a pidfd
     proto::growing_pause exit_interval_{std::chrono::milliseconds{1},
                                         std::chrono::milliseconds{100}};
-    asio::steady_timer stop_timer_; // to TERM, then to KILL
-    asio::steady_timer wait_timer_; // after the exit: for the session, then the pipes
+    command_timer stop_timer_; // to TERM, then to KILL
+    command_timer wait_timer_; // after the exit: for the session, then the pipes
     proto::growing_pause poll_interval_{std::chrono::milliseconds{10},
                                         std::chrono::milliseconds{300}};
     clock::time_point started_at_;

@@ -28,7 +28,8 @@ descendants::descendants(const asio::any_io_executor& executor)
     : file_prefix_(choose_file_prefix()),
       guard_(file_prefix_),
       unheard_(executor),
-      changes_(executor, SIGCHLD) {
+      changes_(executor, SIGCHLD),
+      job_control_(executor, [this](int signal) { signal_commands(signal); }) {
     ::prctl(PR_SET_CHILD_SUBREAPER, 1);
     await_change();
 }
@@ -36,6 +37,7 @@ descendants::descendants(const asio::any_io_executor& executor)
 void descendants::stop() {
     changes_.cancel();
     unheard_.stop();
+    job_control_.stop();
 }
 
 void descendants::add(pid_t command, std::function<void()> on_stopped) {
@@ -70,6 +72,11 @@ void descendants::notice_stopped() {
     while (::waitid(P_ALL, 0, &info, WSTOPPED | WNOHANG) == 0 && info.si_pid != 0)
         if (const auto found = commands_.find(info.si_pid); found != commands_.end())
             found->second();
+}
+
+void descendants::signal_commands(int signal) const {
+    for (const auto& [command, on_stopped] : commands_)
+        signal_session(command, signal);
 }
 
 /// waitid() cannot leave out the commands, whose owners want their exit status.

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <common/process/guard.hpp>
+#include <common/process/job_control.hpp>
 #include <common/process/unheard_output.hpp>
 
 #include <asio/any_io_executor.hpp>
@@ -17,7 +18,7 @@ namespace taskwire::tools {
 
 /// The processes below this one. Those whose own parent has ended become our children; we collect
 /// them, as PID 1 of a container must. Commands, and the files that they were given, do not outlast
-/// us, even if we are killed.
+/// us, even if we are killed. Ctrl-Z suspends the commands with us.
 /// *Thread safety*: none; everything on the executor. Construct it before there are more threads.
 /// *Errors*: the constructor throws std::system_error.
 class descendants {
@@ -44,6 +45,7 @@ class descendants {
   private:
     void await_change();
     void notice_stopped();
+    void signal_commands(int signal) const;
     void collect_orphans() const;
 
     std::string file_prefix_;
@@ -51,6 +53,7 @@ class descendants {
     std::map<pid_t, std::function<void()>> commands_;
     unheard_output unheard_;
     asio::signal_set changes_;
+    job_control job_control_;
 };
 
 } // namespace taskwire::tools

@@ -1,5 +1,7 @@
 #include <common/process/line_merger.hpp>
 
+#include <common/io/carriage_return.hpp>
+
 #include <algorithm>
 #include <utility>
 
@@ -17,9 +19,11 @@ void line_merger::feed(const source_ptr& from, std::string_view bytes) {
 
 /// All lines that are complete; of a line that is not, what is too long to be held.
 void line_merger::pass_on(const source_ptr& from, std::string_view bytes) {
+    const bool is_redrawn = passes_redraws_ && ends_in_redrawn_line(bytes);
     // find() uses memchr, whereas rfind() would compare each byte of a long line in turn.
-    const bool is_complete = bytes.find('\n') != std::string_view::npos;
-    if (!is_complete && long_ != from && from->held_.size() + bytes.size() <= held_max) {
+    const bool is_complete = !is_redrawn && bytes.find('\n') != std::string_view::npos;
+    if (!is_complete && !is_redrawn && long_ != from &&
+        from->held_.size() + bytes.size() <= held_max) {
         from->held_ += bytes;
         return;
     }

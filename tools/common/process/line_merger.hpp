@@ -40,6 +40,10 @@ class line_merger {
     /// A call of `sink` ends inside a line only if that is a long line or a source's last.
     explicit line_merger(std::function<void(std::string_view)> sink) : sink_(std::move(sink)) {}
 
+    /// From now on a line with a carriage return counts as long, so it is passed on as it comes.
+    void pass_redraws() { passes_redraws_ = true; }
+    bool passes_redraws() const { return passes_redraws_; }
+
     void feed(const source_ptr& from, std::string_view bytes);
     /// Passes on the last line as it is, with a newline or without.
     void end(const source_ptr& from);
@@ -59,6 +63,7 @@ class line_merger {
     std::function<void(std::string_view)> sink_;
     source_ptr long_; // whose line has the stream to itself
     std::deque<source_ptr> waiting_;
+    bool passes_redraws_ = false;
 };
 
 } // namespace taskwire::tools

@@ -2,6 +2,7 @@
 
 #include <common/io/descriptor.hpp>
 #include <common/process/command.hpp>
+#include <common/process/file_limit.hpp>
 
 #include <sys/prctl.h>
 #include <sys/syscall.h>
@@ -123,6 +124,7 @@ int try_paths(exec_plan& plan) {
     if (move_descriptors(plan)) {
         error_pipe = error_target;
         reset_signals(plan);
+        restore_file_limit();
         error = try_paths(plan);
     } else {
         error = errno;

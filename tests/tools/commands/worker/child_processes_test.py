@@ -1,13 +1,16 @@
 #!/usr/bin/env python3
 """What commands do to taskwire-worker: they leave processes behind, stop, want a terminal, become
-another user, or cannot be executed."""
+another user, or cannot be executed. And what it does for them: job control, redrawn output and open files."""
 import os
 import pty
 import re
+import resource
 import signal
+import time
 import unittest
 
 import worker_support
+from stay_open_support import DONE, loop
 from terminal import needs_terminal, shown_on
 from worker_support import Gate, WorkerCase, children_of, until
 
@@ -75,6 +78,96 @@ class Processes(WorkerCase):
         shown = shown_on(terminal)
         self.assertEqual(os.waitstatus_to_exitcode(os.waitpid(pid, 0)[1]), 1)
         self.assertIn(b"/dev/tty: No such device or address", shown)
+
+
+class JobControl(WorkerCase):
+    def test_ctrl_z_suspends_the_commands_and_their_timeout(self):
+        timeout_s = 2
+        gate = Gate(self.folder.name)
+        self.addCleanup(gate.close)
+        script = f"timeout 60 sh -c 'echo $$; {gate.shell()}'"  # in a process group of its own
+        self.given(b"1", b"2")
+        workers, pids = [], []
+        for command in (["--shell", script], ["--stay-open", *loop(f"{script}; {DONE}")]):
+            process = self.start("--once", "--retry", "none", "--timeout", f"{timeout_s}s", self.queue, *command,
+                                 process_group=0)
+            pids += [int(process.stdout.readline()), process.pid]
+            process.send_signal(signal.SIGTSTP)
+            workers.append(process)
+        until(lambda: all(status_of(pid)[0] == "T" for pid in pids), "the suspension")
+        time.sleep(timeout_s)  # what is tested is that this time does not count
+        for each in workers:
+            each.send_signal(signal.SIGCONT)
+        until(lambda: all(status_of(pid)[0] != "T" for pid in pids), "the resumption")
+        gate.let_go(2)
+        for each in workers:
+            self.assertNotIn("has stopped its command", self.finish(each, expect=0)[1])
+
+    def test_the_timeout_goes_on_after_fg(self):
+        self.given(b"")
+        process = self.start("--once", "--retry", "none", "--timeout", "1s", self.queue, "--shell", "echo; sleep 60",
+                             process_group=0)
+        process.stdout.readline()
+        process.send_signal(signal.SIGTSTP)
+        self.assertEqual(os.WSTOPSIG(os.waitpid(process.pid, os.WUNTRACED)[1]), signal.SIGTSTP)
+        process.send_signal(signal.SIGCONT)
+        self.assertIn("timeout after 1s", self.finish(process, expect=1)[1])
+
+
+@needs_terminal
+class RedrawnOutput(WorkerCase):
+    def start_on_terminal(self, *arguments):
+        ours, its = pty.openpty()
+        self.start(*arguments, stdout=its, stderr=its, env={**os.environ, "TERM": "xterm", "NO_COLOR": "1"})
+        os.close(its)
+        return ours
+
+    def test_one_job_shows_it_at_once(self):
+        gate = Gate(self.folder.name)
+        self.addCleanup(gate.close)
+        for descriptor in (1, 2):
+            self.given(b"")
+            terminal = self.start_on_terminal("--once", self.queue, "--shell",
+                                              f"exec >&{descriptor}; printf '\\rone'; {gate.shell()}; echo ' two'")
+            shown = b""
+            while b"one" not in shown:
+                shown += os.read(terminal, 4096)
+            gate.let_go()
+            self.assertIn(b"\rone two\r\n", shown + shown_on(terminal))
+
+    def test_the_lines_of_parallel_commands_stay_whole(self):
+        gate = Gate(self.folder.name)
+        self.addCleanup(gate.close)
+        self.given(b"", b"")
+        terminal = self.start_on_terminal("-j2", "--max-tasks", "2", "--output", "raw", self.queue, "--shell",
+                                          f"printf '\\rone'; {gate.shell()}; echo ' two'")
+        gate.await_begun(2)
+        gate.let_go(2)
+        self.assertEqual(shown_on(terminal).count(b"\rone two\r\n"), 2)
+
+
+class OpenFiles(WorkerCase):
+    def start_limited(self, limits, *arguments):
+        return self.start("-j20", self.queue, *arguments,
+                          preexec_fn=lambda: resource.setrlimit(resource.RLIMIT_NOFILE, limits))
+
+    def test_the_worker_raises_its_limit_but_not_that_of_its_commands(self):
+        gate = Gate(self.folder.name)
+        self.addCleanup(gate.close)
+        script = f"ulimit -Sn; {gate.shell()}"
+        for hard_limit, command in ((112, ["--shell", script]), (132, ["--stay-open", *loop(f"{script}; {DONE}")])):
+            self.given(*[b""] * 20)
+            process = self.start_limited((40, hard_limit), "--max-tasks", "20", *command)
+            gate.await_begun(20)
+            gate.let_go(20)
+            out, err = self.finish(process, expect=0)
+            self.assertEqual(out, b"40\n" * 20)
+            self.assertNotIn("open files", err)
+
+    def test_a_low_hard_limit_gets_a_warning(self):
+        self.given(b"")
+        err = self.finish(self.start_limited((40, 60), "--exit-when-empty", "true"), expect=0)[1]
+        self.assertIn("--jobs 20 needs up to 112 open files, but the limit is 60", err)
 
 
 @unittest.skipIf(os.getuid() != 0, "only root can become another user")

@@ -5,6 +5,7 @@ import pathlib
 import re
 import socket
 import subprocess
+import tempfile
 
 import worker_support
 from harness.paths import TOOLS, WORKER
@@ -38,6 +39,24 @@ class CommandLine(WorkerCase):
         return spawn(self, [WORKER, *map(expand, setting("ExecStart")[1:])],
                      env={"PATH": os.environ["PATH"], **variables}, stdin=subprocess.DEVNULL,
                      stdout=subprocess.PIPE, stderr=subprocess.PIPE)
+
+    def test_only_the_journal_gets_priorities(self):
+        def log_of(*arguments, is_journal=True):
+            with tempfile.TemporaryFile() as log:
+                status = os.fstat(log.fileno())
+                stream = f"{status.st_dev}:{status.st_ino + (not is_journal)}"
+                self.start(*arguments, stdout=log, stderr=log, env={**os.environ, "JOURNAL_STREAM": stream}).wait()
+                log.seek(0)
+                return log.read().decode()
+        self.assertRegex(log_of("--no-such-option"), r"^<3>taskwire-worker: .*\n<3>  .*\n$")
+        self.assertNotIn("<3>", log_of("--no-such-option", is_journal=False))
+        for form, start in (("text", "taskwire-worker: "), ("json", "{")):
+            self.given(b"")
+            log = log_of("--log-format", form, "--once", "--retry", "none", "--prefetch", "1", self.queue,
+                         "--shell", "printf unfinished; false")
+            self.assertRegex(log, f"(?m)^<4>{start}.*has no effect")
+            self.assertRegex(log, f"(?m)^<[34]>{start}.*moved to")
+            self.assertRegex(log, "(?m)^[^<\n]*0 ok")
 
     def test_without_a_command_no_task_is_taken(self):
         self.given(b"1", b"2")

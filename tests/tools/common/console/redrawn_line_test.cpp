@@ -85,6 +85,26 @@ TEST_CASE("the line is drawn below output that has no final newline") {
     CHECK(out.taken() == "apple\n\r\x1b[K50%\r\x1b[Kbanana\nmessage\n");
 }
 
+TEST_CASE("a line that another program redraws takes the place of ours") {
+    const capture out;
+    redrawn_line line(out.descriptor(), true);
+    line.update("ours", first_update);
+    out.taken();
+    line.lend();
+    line.forward("1%\r");
+    line.forward("2");
+    line.update("ours", first_update + milliseconds(100));
+    line.forward("%\n");
+    line.update("ours", first_update + milliseconds(200));
+    CHECK(out.taken() == "\r\x1b[K1%\r2%\n\r\x1b[Kours");
+    line.forward("\r3%");
+    line.print("message\n");
+    line.forward("\r4%");
+    line.reclaim();
+    line.update("ours", first_update + milliseconds(300));
+    CHECK(out.taken() == "\r\x1b[K\r3%\nmessage\n\r4%\n\r\x1b[Kours");
+}
+
 TEST_CASE("forwarded lines are dropped whole, and counted, if nobody reads until our exit") {
     const capture out;
     const std::string half(500, 'x');

@@ -1,5 +1,6 @@
 #include <commands/worker/report/event_json.hpp>
 
+#include <common/console/journal.hpp>
 #include <common/console/password_mask.hpp>
 
 namespace taskwire::tools::worker {
@@ -110,19 +111,21 @@ std::string event_json(const scheduling::task_event& what, const event_line& lin
             : name_of(is_over && !what.task_id.empty() ? event_level::info : line.level, verbosity);
     if (level.empty())
         return {};
-    return log_record(level, name_of(what.kind))
-        .text("task", what.task_id)
-        .number("attempt", what.attempt, what.attempt > 0)
-        .text("queue", mask_passwords(queue))
-        .number("exit", what.exit_status.value_or(0), what.exit_status.has_value())
-        .text(is_printed ? "message" : "error",
-              is_printed ? what.error : mask_passwords(what.error))
-        .text("outcome", is_over ? scheduling::name_of(what.end.outcome) : "")
-        .number("duration_ms", what.end.wall_time.count(), is_over)
-        .number("retry_in_ms", what.time.count(), what.kind == retried)
-        .text("message", mask_passwords(line.text))
-        .text("remedy", mask_passwords(what.remedy))
-        .line();
+    std::string record =
+        log_record(level, name_of(what.kind))
+            .text("task", what.task_id)
+            .number("attempt", what.attempt, what.attempt > 0)
+            .text("queue", mask_passwords(queue))
+            .number("exit", what.exit_status.value_or(0), what.exit_status.has_value())
+            .text(is_printed ? "message" : "error",
+                  is_printed ? what.error : mask_passwords(what.error))
+            .text("outcome", is_over ? scheduling::name_of(what.end.outcome) : "")
+            .number("duration_ms", what.end.wall_time.count(), is_over)
+            .number("retry_in_ms", what.time.count(), what.kind == retried)
+            .text("message", mask_passwords(line.text))
+            .text("remedy", mask_passwords(what.remedy))
+            .line();
+    return with_journal_priority(level, std::move(record));
 }
 
 } // namespace taskwire::tools::worker

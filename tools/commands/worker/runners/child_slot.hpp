@@ -7,6 +7,7 @@
 #include <common/io/alarm_clock.hpp>
 #include <common/process/answer_scanner.hpp>
 #include <common/process/child.hpp>
+#include <common/process/command_clock.hpp>
 #include <common/process/input_pipe.hpp>
 #include <common/process/output_tail.hpp>
 
@@ -59,7 +60,7 @@ class child_slot {
     void stop_timers() { alarm_.stop(); }
 
   private:
-    using clock = std::chrono::steady_clock;
+    using clock = command_clock;
 
     /// The state of a run, from start() until the run's end is reported.
     struct run_state {
@@ -104,7 +105,7 @@ class child_slot {
     const runner_context& context_;
     std::size_t number_;
     scheduling::child_supervisor supervisor_;
-    alarm_clock alarm_;
+    basic_alarm_clock<command_timer> alarm_;
     input_pipe input_;
     child child_;
     child_result child_end_; // how the last child ended

@@ -5,11 +5,16 @@ namespace taskwire::tools::worker {
 command_output::command_output(const strand& executor, output& out, redrawn_line& err,
                                std::chrono::milliseconds pause_max)
     : out_(out),
+      status_line_(err),
       pause_max_(pause_max),
       merged_out_{line_merger([&out](std::string_view lines) { out.write(lines); }),
-                  asio::steady_timer(executor)},
+                  command_timer(executor)},
       merged_err_{line_merger([&err](std::string_view lines) { err.forward(lines); }),
-                  asio::steady_timer(executor)} {}
+                  command_timer(executor)} {}
+
+void command_output::show_redraws(output_stream stream) {
+    (stream == output_stream::standard_output ? merged_out_ : merged_err_).lines.pass_redraws();
+}
 
 std::shared_ptr<command_output::part> command_output::open(std::function<void()> read_on,
                                                            output_shape out, output_shape err) {
@@ -71,6 +76,8 @@ void command_output::part::feed(output_stream which, std::string_view bytes) {
     const bool is_stdout = which == output_stream::standard_output;
     merged_stream& to = is_stdout ? all_.merged_out_ : all_.merged_err_;
     const auto& from = is_stdout ? out_ : err_;
+    if (to.lines.passes_redraws())
+        all_.status_line_.lend();
     to.lines.feed(from, bytes);
     all_.watch(to, to.lines.is_long(from));
 }
@@ -83,6 +90,9 @@ void command_output::part::end() {
         feed(output_stream::standard_error, rest);
     }
     all_.merged_err_.lines.end(err_);
+    if (all_.merged_out_.lines.passes_redraws())
+        all_.out_.flush(); // the end of a redrawn line must come before the status line
+    all_.status_line_.reclaim();
     all_.watch(all_.merged_out_, true);
     all_.watch(all_.merged_err_, true);
 }

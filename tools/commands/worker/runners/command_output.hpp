@@ -4,11 +4,10 @@
 #include <common/console/redrawn_line.hpp>
 #include <common/io/output.hpp>
 #include <common/process/child.hpp>
+#include <common/process/command_clock.hpp>
 #include <common/process/line_merger.hpp>
 
 #include <taskwire/asio.hpp>
-
-#include <asio/steady_timer.hpp>
 
 #include <chrono>
 #include <cstddef>
@@ -65,6 +64,10 @@ class command_output {
     command_output(const strand& executor, output& out, redrawn_line& err,
                    std::chrono::milliseconds pause_max = std::chrono::seconds{2});
 
+    /// Shows a line of that stream while the command redraws it. Only one command may run at a
+    /// time.
+    void show_redraws(output_stream stream);
+
     std::shared_ptr<part> open(std::function<void()> read_on, output_shape out = output_shape(),
                                output_shape err = output_shape());
 
@@ -72,13 +75,14 @@ class command_output {
     /// One of our two streams.
     struct merged_stream {
         line_merger lines;
-        asio::steady_timer pause; // of the long line for which others wait
+        command_timer pause; // of the long line for which others wait
         bool is_watched = false;
     };
 
     void watch(merged_stream& what, bool has_moved);
 
     output& out_;
+    redrawn_line& status_line_;
     std::chrono::milliseconds pause_max_;
     merged_stream merged_out_;
     merged_stream merged_err_;

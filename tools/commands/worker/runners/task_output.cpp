@@ -29,7 +29,17 @@ output_shape shape_for(const worker_options& options, const run_label& label,
 command_streams::command_streams(const runner_context& context)
     : merged(context.executor, context.out, context.log.line()),
       out_screen(examine_terminal(STDOUT_FILENO, context.options.shared.color)),
-      err_screen(examine_terminal(STDERR_FILENO, context.options.shared.color)) {}
+      err_screen(examine_terminal(STDERR_FILENO, context.options.shared.color)) {
+    const worker_options& options = context.options;
+    const bool is_raw =
+        options.printing == output_mode::raw || options.printing == output_mode::automatic;
+    if (options.jobs > 1 || !is_raw || options.logs_json)
+        return;
+    if (out_screen.is_tty)
+        merged.show_redraws(output_stream::standard_output);
+    if (err_screen.is_tty)
+        merged.show_redraws(output_stream::standard_error);
+}
 
 task_output::task_output(const runner_context& context, command_streams& streams,
                          const run_label& label, const std::function<void()>& resume_reading) {
