@@ -42,7 +42,7 @@ enum class on_close {
     automatic,
     keep_attempts, ///< cancels and returns them
     /// Neither a close nor a drain cancels the consumer, so a standby gets all messages in order.
-    /// They keep their attempts only if the program has cancelled or paused the consumer.
+    /// They keep their attempts only after `cancel` or `pause`, or if one is on its last attempt.
     keep_order,
     /// Never returns them, and after a cancel does not wait for the commit of acknowledgements. Use
     /// it for a classic queue, or if your program requeues prefetched messages and protects its

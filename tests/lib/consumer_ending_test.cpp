@@ -35,12 +35,41 @@ TEST_CASE("only a declaration can rule out a quorum queue") {
     CHECK_FALSE(declared_with({}, false).may_be_quorum);
 }
 
-TEST_CASE("a declaration gives the consumer timeout, and can remove the delivery limit") {
+TEST_CASE("a declaration gives the consumer timeout") {
     CHECK_FALSE(declared_with({}).consumer_timeout);
     CHECK(declared_with({{"x-consumer-timeout", 60'000}}).consumer_timeout ==
           std::chrono::minutes{1});
-    CHECK(declared_with({{"x-delivery-limit", -1}}).has_no_delivery_limit);
-    CHECK_FALSE(declared_with({{"x-delivery-limit", 0}}).has_no_delivery_limit);
+}
+
+TEST_CASE(
+    "an attempt is the last one at the limit of a quorum queue without a dead-letter exchange") {
+    CHECK(declared_queue{}.is_last_attempt(20));
+    CHECK_FALSE(declared_queue{}.is_last_attempt(19));
+    CHECK_FALSE(declared_queue{}.is_last_attempt(21)); // so the queue has another limit
+    CHECK(declared_with({{"x-delivery-limit", 0}}).is_last_attempt(0));
+    CHECK_FALSE(declared_with({{"x-delivery-limit", -1}}).is_last_attempt(20));
+    CHECK_FALSE(declared_with({{"x-dead-letter-exchange", ""}}).is_last_attempt(20));
+    CHECK_FALSE(declared_with({{"x-queue-type", "classic"}}).is_last_attempt(20));
+}
+
+TEST_CASE("no order is worth a message's last attempt") {
+    auto queue = on_4_3(single_active());
+    queue.has_last_attempt = true;
+    for (const auto choice : {on_close::automatic, on_close::keep_order}) {
+        const auto ending = plan_ending({.on_close = choice}, queue);
+        CHECK_FALSE(ending.keeps_order);
+        CHECK(ending.unseen == unseen_deliveries::cancel_and_requeue);
+    }
+}
+
+TEST_CASE("with consumer priorities in a quorum queue, only keep_order drains without a cancel") {
+    auto queue = on_4_3(single_active());
+    queue.uses_priorities = true;
+    CHECK_FALSE(plan_ending({}, queue).keeps_order);
+    CHECK(plan_ending({}, queue).unseen == unseen_deliveries::requeue_if_cancelled);
+    CHECK(plan_ending({.on_close = on_close::keep_order}, queue).keeps_order);
+    queue.declared = single_active("classic");
+    CHECK(plan_ending({}, queue).keeps_order);
 }
 
 TEST_CASE("an order that was asked for or declared rules out every cancel, at any prefetch") {
@@ -61,13 +90,13 @@ TEST_CASE("an order that was asked for or declared rules out every cancel, at an
     }
 }
 
-TEST_CASE("keep_attempts gives up a declared order only where that keeps attempts") {
+TEST_CASE("keep_attempts gives up a declared order only in a queue that counts attempts") {
     const consumer_options options{.on_close = on_close::keep_attempts};
     const auto ending = plan_ending(options, on_4_3(single_active()));
     CHECK_FALSE(ending.keeps_order);
     CHECK(ending.unseen == unseen_deliveries::cancel_and_requeue);
     CHECK(plan_ending(options, on_4_3(single_active("classic"))).keeps_order);
-    CHECK(plan_ending(options, {.declared = single_active()}).keeps_order);
+    CHECK_FALSE(plan_ending(options, {.declared = single_active()}).keeps_order);
 }
 
 TEST_CASE("automatic cancels to requeue in a declared queue, or for an endangered message") {

@@ -43,6 +43,28 @@ TEST_SUITE("contract") {
         });
     }
 
+    TEST_CASE_TEMPLATE("short runs of a single active consumer spend no last attempt", Api,
+                       asio_api, blocking_api, loop_api) {
+        if (!has_free_requeue(either_broker{}.options()))
+            return;
+        for (const int limit : {0, 2}) {
+            message_ledger ledger{
+                {.options = {.prefetch_count = 30}},
+                30,
+                {{"x-single-active-consumer", true}, {"x-delivery-limit", limit}}};
+            for (int run = 0; run < 5; ++run) {
+                auto options = ledger.program_options();
+                options.connect.on_log = [](log_level, std::string_view, std::string_view) {};
+                Api program{options};
+                ledger.declare_and_consume(program);
+                handle(program, ledger, next_of(program));
+                program.close();
+                ledger.await_consumer_end();
+            }
+            ledger.judge();
+        }
+    }
+
     TEST_CASE("a standby takes over in order after a drain <asio>") {
         for (const auto mode : {on_drain::finish_received, on_drain::finish_started}) {
             CAPTURE(mode);

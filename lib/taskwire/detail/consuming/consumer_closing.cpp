@@ -56,14 +56,19 @@ bool consumer_core::has_free_requeue() const {
 
 consumer_ending consumer_core::ending() const {
     // Deliveries that are still on their way have probably failed as often as the last one.
-    const bool expects_failed =
-        tags_.failed != 0 && tags_.failed == tags_.received && prefetches(2);
+    const auto is_last = [this](std::uint64_t tag) { return tag != 0 && tag == tags_.received; };
+    const bool has_endangered_delivery =
+        tags_.failed > tags_.seen || (is_last(tags_.failed) && prefetches(2));
+    const bool has_last_attempt = declared_.is_last_attempt(0) || tags_.last_attempt > tags_.seen ||
+                                  is_last(tags_.last_attempt);
     return plan_ending(options(),
                        {.declared = declared_,
                         .is_certainly_stream = is_certainly_stream(),
                         .is_likely_stream = position_.is_likely(what_.arguments),
+                        .uses_priorities = what_.arguments.find("x-priority").has_value(),
                         .has_free_requeue = has_free_requeue(),
-                        .has_endangered_delivery = tags_.failed > tags_.seen || expects_failed});
+                        .has_endangered_delivery = has_endangered_delivery,
+                        .has_last_attempt = has_last_attempt});
 }
 
 void consumer_core::wind_down() {

@@ -5,12 +5,17 @@ namespace {
 
 /// AMQP has no harmless way to ask whether a queue has a single active consumer, so only the
 /// program's option or its declaration can say that the order matters.
-bool wants_order(on_close choice, const declared_queue& declared, bool can_keep_attempts) {
+///
+/// A quorum queue can stall for good if its active consumer closes without a cancel while a standby
+/// with a higher priority waits. So with priorities, only the option takes that risk.
+/// *Source*: RabbitMQ 4.0 to 4.3, rabbit_fifo.erl, handle_down and update_or_remove_con.
+bool wants_order(on_close choice, const queue_facts& queue) {
+    const bool is_declared = queue.declared.has_single_active_consumer;
     switch (choice) {
     case on_close::automatic:
-        return declared.has_single_active_consumer;
+        return is_declared && !(queue.declared.may_be_quorum && queue.uses_priorities);
     case on_close::keep_attempts:
-        return declared.has_single_active_consumer && !can_keep_attempts;
+        return is_declared && !queue.declared.may_be_quorum;
     case on_close::keep_order:
         return true;
     case on_close::plain:
@@ -22,8 +27,12 @@ bool wants_order(on_close choice, const declared_queue& declared, bool can_keep_
 /// In a queue that it does not know, `automatic` leaves a possible standby its order for as long as
 /// that endangers no message.
 bool may_cancel_to_requeue(on_close choice, const queue_facts& queue) {
-    return choice == on_close::keep_attempts || queue.declared.is_known ||
-           queue.has_endangered_delivery;
+    if (choice == on_close::keep_attempts || queue.has_last_attempt)
+        return true;
+    if (choice == on_close::keep_order)
+        return false;
+    return queue.declared.is_known ? !queue.declared.has_single_active_consumer
+                                   : queue.has_endangered_delivery;
 }
 
 } // namespace
@@ -40,10 +49,10 @@ consumer_ending plan_ending(const consumer_options& options, const queue_facts& 
     const bool has_single_active_consumer = queue.declared.has_single_active_consumer;
     const bool can_keep_attempts =
         ending.awaits_commit && queue.has_free_requeue && !queue.is_likely_stream;
-    ending.keeps_order = wants_order(options.on_close, queue.declared, can_keep_attempts);
+    ending.keeps_order = wants_order(options.on_close, queue) && !queue.has_last_attempt;
 
     if (can_keep_attempts)
-        ending.unseen = !ending.keeps_order && may_cancel_to_requeue(options.on_close, queue)
+        ending.unseen = may_cancel_to_requeue(options.on_close, queue)
                             ? unseen_deliveries::cancel_and_requeue
                             : unseen_deliveries::requeue_if_cancelled;
     if (ending.keeps_order)

@@ -13,9 +13,12 @@ struct queue_facts {
     declared_queue declared{};
     bool is_certainly_stream = false;
     bool is_likely_stream = false;
+    bool uses_priorities = false;  ///< the consumer has an x-priority, so its standby may have one
     bool has_free_requeue = false; ///< the broker does not count a nack as an attempt
     /// A delivery that the program has not seen has lost `tolerated_failure_count` attempts.
     bool has_endangered_delivery = false;
+    /// The queue would discard such a delivery if it lost one more.
+    bool has_last_attempt = false;
 };
 
 /// How many attempts a message may lose for the sake of an order that nobody has asked for. Five

@@ -10,7 +10,6 @@
 namespace taskwire::detail {
 namespace {
 
-constexpr std::uint64_t default_delivery_limit = 20;
 constexpr std::uint64_t warned_failure_count = 15;
 constexpr std::chrono::seconds stall_time{60};
 
@@ -29,8 +28,11 @@ void consumer_core::note_redelivery(const delivery& message) {
     const auto failure_count = message.delivery_count();
     if (failure_count >= tolerated_failure_count)
         tags_.failed = message.delivery_tag();
-    if (failure_count < warned_failure_count || failure_count > default_delivery_limit ||
-        !declared_.may_be_quorum || declared_.handles_delivery_limit ||
+    if (declared_.is_last_attempt(failure_count))
+        tags_.last_attempt = message.delivery_tag();
+    if (failure_count < warned_failure_count ||
+        std::cmp_greater(failure_count, default_delivery_limit) || !declared_.may_be_quorum ||
+        declared_.delivery_limit || declared_.has_dead_letter_exchange ||
         std::exchange(has_warned_of_limit_, true))
         return;
     warn_of_loss("a message has been requeued " + std::to_string(failure_count) +
@@ -42,10 +44,11 @@ void consumer_core::note_redelivery(const delivery& message) {
 
 /// A client warns once for each queue, because a program may open a consumer for every message.
 void consumer_core::warn_of_spent_attempt() {
-    if (!declared_.may_be_quorum || declared_.has_no_delivery_limit ||
+    if (!declared_.may_be_quorum || declared_.delivery_limit.value_or(0) < 0 ||
         !queue_->records().warned_queues.insert(queue_name()).second)
         return;
-    const bool can_keep_attempts = has_free_requeue() && !ending().keeps_order;
+    const bool can_keep_attempts =
+        has_free_requeue() && options().on_close != on_close::keep_attempts;
     warn_of_loss(std::string{"closing the consumer costs an attempt of redelivered messages that "
                              "the program never saw, and a delivery limit can discard them; "} +
                  (can_keep_attempts ? "set on_close::keep_attempts" : "lower prefetch_count") +

@@ -1,5 +1,7 @@
 #include <taskwire/detail/consuming/declared_queue.hpp>
 
+#include <utility>
+
 #include <taskwire/proto/topology.hpp>
 
 namespace taskwire::detail {
@@ -14,10 +16,14 @@ declared_queue::declared_queue(const proto::topology& topology, std::string_view
                     arguments.get<std::string_view>("x-queue-type").value_or("quorum") == "quorum";
     may_be_stream = !topology.is_declared_as_non_stream(name);
     has_single_active_consumer = arguments.get<bool>("x-single-active-consumer").value_or(false);
-    handles_delivery_limit =
-        arguments.find("x-delivery-limit") || arguments.find("x-dead-letter-exchange");
-    has_no_delivery_limit = arguments.get<std::int64_t>("x-delivery-limit").value_or(0) < 0;
+    has_dead_letter_exchange = arguments.find("x-dead-letter-exchange").has_value();
+    delivery_limit = arguments.get<std::int64_t>("x-delivery-limit");
     consumer_timeout = arguments.get<std::chrono::milliseconds>("x-consumer-timeout");
+}
+
+bool declared_queue::is_last_attempt(std::uint64_t delivery_count) const {
+    return may_be_quorum && !has_dead_letter_exchange &&
+           std::cmp_equal(delivery_count, delivery_limit.value_or(default_delivery_limit));
 }
 
 } // namespace taskwire::detail

@@ -25,8 +25,8 @@ failure failed_deliveries::with_remedy(const failure& end) const {
         (cause != proto::interruption::late && cause != proto::interruption::cancelled))
         return end;
     reason.text += " (a failed message was waiting for its retry; put the queue's timeout into "
-                   "the consumer's argument x-consumer-timeout and keep requeue_pause below half "
-                   "of it, or set on_cancel::consume_again)";
+                   "the consumer's argument x-consumer-timeout and keep prefetch_count times "
+                   "requeue_pause below half of it, or set on_cancel::consume_again)";
     return {end.code, std::make_shared<const close_reason>(std::move(reason))};
 }
 

@@ -22,6 +22,8 @@ constexpr std::string_view deferral = "a deferred retry hands over to the standb
 /// *Source*: RabbitMQ, rabbit_fifo.erl, return_one and take_next_msg.
 constexpr std::string_view earlier_returns =
     "a quorum queue puts returned messages behind those that were returned earlier";
+/// Only a cancel saves that attempt, and losing no message comes before the order.
+constexpr std::string_view last_attempt = "the close would spend the last attempt of a message";
 /// The broker's channel returns such messages itself, one command each, and drops those commands
 /// at the close like any others beyond the first 32.
 constexpr std::string_view crossing = "messages cross the cancel, behind 32 other commands";
@@ -130,6 +132,8 @@ class ledger {
             result.evidence = list_of("charged in silence", charged);
         if (is_loop_destroyed())
             result.exemption = exempt::no_callback;
+        else if (has_free_requeue() && is_plain_after_cancel()) // the broker drops a drain's nacks
+            result.exemption = exempt::plain_after_cancel;
         else if (has_free_requeue() && may_cross_own_cancel())
             result.exemption = exempt::crossing_own_cancel;
         return result;
@@ -140,8 +144,7 @@ class ledger {
             return {};
         finding result{"a finished message does not come back",
                        list_of("back", messages_where(&account::is_repeated))};
-        if (is_quorum() && has_consumer() && life_.consumer.on_close == on_close::plain &&
-            (is_cancelled_at_end() || life_.end == ending::drain))
+        if (is_plain_after_cancel())
             result.exemption = exempt::plain_after_cancel;
         else if (is_quorum() && has_waited_for_commit())
             result.exemption = exempt::slow_commit;
@@ -326,15 +329,23 @@ class ledger {
         return highest;
     }
 
+    bool is_plain_after_cancel() const {
+        return is_quorum() && has_consumer() && life_.consumer.on_close == on_close::plain &&
+               (is_cancelled_at_end() || life_.end == ending::drain);
+    }
     bool may_cross_own_cancel() const {
         return is_quorum() && is_cancelled_at_end() && highest_prefetch() > 32;
+    }
+
+    bool knows_last_attempt() const {
+        return queue().is_declared && queue().delivery_limit == queue().spent_attempts;
     }
 
     bool asks_to_keep_attempts() const {
         const auto choice = life_.consumer.on_close;
         if (!has_consumer() || choice == on_close::plain)
             return false;
-        return choice == on_close::keep_attempts || is_cancelled_at_end() ||
+        return choice == on_close::keep_attempts || is_cancelled_at_end() || knows_last_attempt() ||
                (choice == on_close::automatic && queue().is_declared &&
                 !queue().has_single_active_consumer);
     }
@@ -344,6 +355,8 @@ class ledger {
     std::string_view handover_reason() const {
         if (resubscription_count() != 0)
             return exempt::handover;
+        if (knows_last_attempt())
+            return exempt::last_attempt;
         return has_deferred() ? exempt::deferral : "";
     }
 
