@@ -60,10 +60,11 @@ std::vector<std::string> render_hints(const inspection_result& result,
     if (result.has_skipped_dead_letters) {
         hints.push_back(
             options.what == action::retry
-                ? "to retry the messages of all queues: " +
+                ? fmt::format("to put every message into '{}', whatever its queue: ",
+                              options.queue) +
                       suggested_command("move",
                                         shell_operands({options.failed_queue, options.queue}))
-                : "to delete the messages of all queues: " +
+                : "to delete every message, whatever its queue: " +
                       suggested_command("purge", shell_operands({options.failed_queue})));
     }
     if (result.has_reached_limit && options.changes_tasks() && result.checked < result.present)

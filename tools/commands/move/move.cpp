@@ -244,8 +244,9 @@ class mover {
         }
         table annotated = headers;
         note_delivery(annotated, task->message,
-                      may_move_dead_letters_ ? browse::origin_before_death(task->message)
-                                             : origin_of(task->message));
+                      may_move_dead_letters_
+                          ? browse::origin_when_moved(task->message, target_.name())
+                          : origin_of(task->message));
         properties.headers = annotated.view();
         const std::string_view body = task->message.body();
         if (wire::measure(properties).size > browse::small_properties_size_max) {

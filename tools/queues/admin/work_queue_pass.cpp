@@ -29,8 +29,9 @@ message_copy copy_for_work_queue(const delivery& task, std::string_view login) {
 
 /// Another application's queue may hold work, or dead letters.
 message_copy copy_for_foreign_queue(const delivery& task, std::string_view login) {
-    return browse::source_queues_of(task).empty() ? copy_for_work_queue(task, login)
-                                                  : browse::copy_to_keep(task, login);
+    const bool is_work =
+        browse::source_queues_of(task).empty() || browse::may_be_delayed_task(task);
+    return is_work ? copy_for_work_queue(task, login) : browse::copy_to_keep(task, login);
 }
 
 /// True if the queue `name` exists and is declared as taskwire declares a failed queue. The name

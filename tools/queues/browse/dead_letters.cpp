@@ -44,6 +44,16 @@ task_origin origin_before_death(const delivery& message) {
     return noted_origin_of(message).value_or(deaths.back().origin.value_or(origin_of(message)));
 }
 
+bool may_be_delayed_task(const delivery& message) {
+    return last_death_reason(message) == "expired";
+}
+
+task_origin origin_when_moved(const delivery& message, const std::string& target) {
+    const bool is_replayed = std::ranges::count(source_queues_of(message), target) > 0;
+    return may_be_delayed_task(message) && !is_replayed ? origin_of(message)
+                                                        : origin_before_death(message);
+}
+
 void save_origin(table& headers, const delivery& message) {
     if (!message.exchange().empty() || !deaths_in_sources(message).empty()) {
         const task_origin origin = origin_before_death(message);

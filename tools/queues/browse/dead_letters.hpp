@@ -17,6 +17,13 @@ std::vector<std::string> source_queues_of(const delivery& message);
 /// Like origin_of(), but for a dead letter it is the route to its source queue.
 task_origin origin_before_death(const delivery& message);
 
+/// True if the message has come by expiring in another queue. Applications delay their tasks that
+/// way, so in an unknown queue it need not have failed.
+bool may_be_delayed_task(const delivery& message);
+
+/// The origin of a message that moves from an unknown queue to `target`.
+task_origin origin_when_moved(const delivery& message, const std::string& target);
+
 /// Adds the origin and the source queues to the headers of a copy, which has no x-death.
 void save_origin(table& headers, const delivery& message);
 

@@ -560,6 +560,15 @@ class DeadLetters(FailedCase):
             self.taskwire(*command)
             self.assertEqual(self.origin_for_a_worker(), ["amq.topic", self.queue + ".refund"])
 
+    def test_a_task_that_another_program_has_delayed_stays_as_it_is(self):
+        for command in (("peek", "--copy", self.failed), ("move", self.failed, self.other)):
+            self.dead_letter(self.queue, requeues=(), expiration="1")
+            self.taskwire(*command)
+            holder = command[-1]
+            headers = self.take(holder)[1].headers
+            self.assertEqual((headers.get("task-routing-key", self.failed), headers.get("task-error")),
+                             (self.failed, None))
+
     def test_all_leaves_the_messages_of_other_queues(self):
         self.dead_letter(self.other)
         for action, summary, remedy in (("rm", "1 deleted", "purge"), ("retry", "1 retried", "move")):
