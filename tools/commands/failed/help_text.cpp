@@ -25,12 +25,12 @@ command_help help_text() {
              "ls and show keep all tasks and their order, unless a length limit drops tasks. They "
              "read the whole queue, even with --limit. Other readers cannot see the tasks that "
              "this command is holding.",
-             "In a shared dead-letter queue, retry all and rm all check the first 900 messages. If "
-             "one of them comes from QUEUE, they skip those of other queues. Otherwise they take "
-             "all.",
              "A retried task keeps its id and history, and starts again at attempt 1. It is "
              "removed from the failed queue only after the broker has confirmed it in QUEUE. If "
-             "this command is killed in between, the task is in both queues and can run twice."},
+             "this command is killed in between, the task is in both queues and can run twice. "
+             "In a shared dead-letter queue, retry all and rm all check the first 900 messages. If "
+             "one of them comes from QUEUE, they skip those of other queues. Otherwise they take "
+             "all."},
         .common_options = {"--error", "--exit", "--older", "--limit", "--json", "--body", "--yes",
                            "--failed-queue", "--url"},
         .statuses = {{"0", "Success."},
