@@ -20,6 +20,7 @@ set(client_sources
     taskwire/detail/async/completion_queue.cpp
     taskwire/detail/async/process.cpp
     taskwire/detail/async/records.cpp
+    taskwire/detail/broker/broker_facts.cpp
     taskwire/detail/calls/rpc_core.cpp
     taskwire/detail/calls/rpc_reply.cpp
     taskwire/detail/consuming/consumer_closing.cpp
@@ -43,7 +44,6 @@ set(client_sources
     taskwire/detail/recovery/login_certificate.cpp
     taskwire/detail/session/channel_core.cpp
     taskwire/detail/session/connection_core.cpp
-    taskwire/detail/session/server_version.cpp
     taskwire/detail/session/session.cpp
     taskwire/detail/session/session_connecting.cpp
     taskwire/detail/session/session_credentials.cpp
@@ -56,7 +56,6 @@ set(client_sources
     taskwire/detail/transport/trust_store.cpp
 )
 set(task_format_sources
-    taskwire/detail/task_format/broker_version.cpp
     taskwire/detail/task_format/delay.cpp
     taskwire/detail/task_format/message_builder.cpp
     taskwire/detail/task_format/message_id.cpp

@@ -1,5 +1,6 @@
 #include <asio/use_future.hpp>
 
+#include <taskwire/detail/broker/broker_version.hpp>
 #include <taskwire/work_queue.hpp>
 
 #include "played.hpp"
@@ -269,7 +270,7 @@ TEST_CASE("only a call's default timeout includes its delay") {
 TEST_CASE("a user who may declare nothing uses the delay queues of an administrator") {
     using detail::task_format::retry_priority;
     detail::work_queue_topology topology{"q", {}};
-    topology.set_version({4, 0, 5});
+    topology.set_facts(detail::facts_for({4, 0, 5}));
     const detail::task_request task{
         detail::task_request::kind::submit, "", {.delay = 10s, .priority = 9}};
     while (const auto next = topology.next(task)) {

@@ -1,12 +1,11 @@
 #pragma once
 
-#include <array>
 #include <map>
 #include <set>
 #include <string>
 
 #include <lib/testing/site.hpp>
-#include <taskwire/detail/session/server_version.hpp>
+#include <taskwire/detail/broker/broker_version.hpp>
 
 #include "apis.hpp"
 
@@ -39,7 +38,7 @@ void in_every_setting(const Scenario& scenario) {
 /// Can the broker take a message back without counting a failure?
 inline bool has_free_requeue(const client_options& options) {
     const auto properties = asio_api{options}.server_properties();
-    return detail::server_version(properties) >= std::array{4U, 3U, 0U};
+    return detail::version_of(properties) >= detail::broker_version{4, 3, 0};
 }
 
 /// A queue with the confirmed messages "0", "1" and so on, and the judge of a scenario: each of

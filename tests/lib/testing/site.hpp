@@ -10,7 +10,7 @@
 
 #include <lib/blocking/support.hpp>
 #include <taskwire/connection.hpp>
-#include <taskwire/detail/session/server_version.hpp>
+#include <taskwire/detail/broker/broker_version.hpp>
 #include <taskwire/testing.hpp>
 
 namespace taskwire::test {
@@ -34,9 +34,9 @@ class either_broker {
         asio::thread_pool pool{1};
         const auto link =
             connection::connect(pool.get_executor(), options().connect, asio::use_future).get();
-        const auto version = detail::server_version(link.server_properties());
+        const auto version = detail::version_of(link.server_properties());
         link.close(asio::use_future).get();
-        return version >= std::array{4U, 3U, 0U};
+        return version >= detail::broker_version{4, 3, 0};
     }
 
     /// RabbitMQ's time passes while the scenario waits for the effect.

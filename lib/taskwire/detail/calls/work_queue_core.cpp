@@ -184,7 +184,7 @@ void work_queue_core::send_request(proto::encoded_method method, close_callback 
             // A failure to open a channel concerns the connection, not the queue.
             if (fault)
                 return done({errc::connection_lost});
-            self->topology_.set_version(task_format::version_of(side->owner().server_properties()));
+            self->topology_.set_facts(side->owner().facts());
             side->request(std::move(method), 0,
                           [self, side, done = std::move(done)](
                               const failure& answer, const proto::event::reply* reply) mutable {

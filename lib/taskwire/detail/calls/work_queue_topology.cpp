@@ -37,7 +37,7 @@ work_queue_topology::next(const task_request& task) const {
     if (work == state::missing) {
         const std::string failed = task_format::failed_queue_of(queue_);
         if (state_of(failed) == state::unknown)
-            return declaration{role::failed, task_format::plan_failed_queue(failed, version_)};
+            return declaration{role::failed, task_format::plan_failed_queue(failed, facts_)};
         return declaration{role::work, task_format::plan_work_queue(queue_, type_, failed)};
     }
     return next_for_delay(task);
@@ -49,7 +49,7 @@ work_queue_topology::next_for_delay(const task_request& task) const {
     for (const auto time : needed_delay_queues(task.start, std::chrono::system_clock::now())) {
         if (state_of(retry_queue_name(queue_, time)) == state::unknown)
             return declaration{role::delay, plan_retry_queue(queue_, time)};
-        if (!is_high_priority(task.priority) || !needs_high_priority_retry_queues(version_))
+        if (!is_high_priority(task.priority) || !facts_.priorities_delay_expiry)
             continue;
         const state high = state_of(retry_queue_name(queue_, time, retry_priority::high));
         if (high == state::unknown || high == state::forbidden)

@@ -35,7 +35,7 @@ class work_queue_topology {
     /// Records the broker's answer, which must not be an outage (`is_outage`). Returns a failure if
     /// the task cannot be published.
     failure on_answer(const declaration& sent, const failure& answer);
-    void set_version(task_format::broker_version version) { version_ = version; }
+    void set_facts(const broker_facts& facts) { facts_ = facts; }
     /// `number` changes when the connection is lost.
     void set_connection(std::uint64_t number);
     /// A queue may have been deleted: all are checked again.
@@ -56,7 +56,7 @@ class work_queue_topology {
     bool may_create_;
     bool creates_;
     std::uint64_t connection_ = 0;
-    task_format::broker_version version_;
+    broker_facts facts_;
     std::map<std::string, state> states_; ///< by name
 };
 

@@ -4,7 +4,6 @@
 
 #include <taskwire/detail/consuming/handler_pool.hpp>
 #include <taskwire/detail/session/channel_core.hpp>
-#include <taskwire/detail/session/server_version.hpp>
 #include <taskwire/detail/session/session.hpp>
 
 namespace taskwire::detail {
@@ -51,7 +50,7 @@ void consumer_core::release(std::shared_ptr<void> held) {
 }
 
 bool consumer_core::has_free_requeue() const {
-    return server_version(channel_->owner().server_properties()) >= std::array{4U, 3U, 0U};
+    return channel_->owner().facts().has_free_requeue;
 }
 
 consumer_ending consumer_core::ending() const {

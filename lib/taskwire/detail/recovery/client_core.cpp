@@ -270,6 +270,12 @@ void client_core::server_properties(callback<const failure&, table> done) {
     done({}, table{session_->server_properties()});
 }
 
+void client_core::facts(callback<const failure&, broker_facts> done) {
+    if (!is_connected())
+        return done(not_connected(), {});
+    done({}, session_->facts());
+}
+
 /// The next login takes the new secret also when the connection is lost before the answer, or was
 /// lost already: the old one may have expired by then. One that the broker has refused is
 /// forgotten.

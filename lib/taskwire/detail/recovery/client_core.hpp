@@ -12,6 +12,7 @@
 
 #include <taskwire/client_options.hpp>
 #include <taskwire/detail/async/loops.hpp>
+#include <taskwire/detail/broker/broker_facts.hpp>
 #include <taskwire/detail/consuming/consumer_core.hpp>
 #include <taskwire/detail/publishing/publisher_core.hpp>
 #include <taskwire/detail/recovery/former_queues.hpp>
@@ -71,6 +72,8 @@ class client_core : public std::enable_shared_from_this<client_core> {
     void open_consumer(consumer_request what, operation_id operation, consumer_callback done);
 
     void server_properties(callback<const failure&, table> done);
+    /// For the tools. Like `server_properties`, it fails at once without a connection.
+    void facts(callback<const failure&, broker_facts> done);
     void update_secret(proto::encoded_method method, operation_id operation, close_callback done);
 
     /// Ends the pause of recovery, if there is one.

@@ -4,7 +4,6 @@
 #include <utility>
 
 #include <taskwire/detail/session/channel_core.hpp>
-#include <taskwire/detail/session/server_version.hpp>
 #include <taskwire/detail/session/session.hpp>
 
 namespace taskwire::detail {
@@ -58,11 +57,7 @@ void declare_without_counts(channel_core& channel, const spec::queue::declare& m
 
 void client_core::restore_topology() {
     consumers_without_queue_.clear();
-    const auto version = server_version(session_->server_properties());
-    // RabbitMQ 4.2 needs guards too. It accepts a bind that coincides with the deletion of its
-    // source, but never routes by that binding. A guard takes that risk for the real bindings.
-    // Source: RabbitMQ 4.2.5, rabbit_db_binding.erl, create_in_khepri/2.
-    topology_.set_exchange_guards(version >= std::array{4U, 2U, 0U});
+    topology_.set_exchange_guards(session_->facts().has_auto_delete_race);
     if (replay_.only_refused) {
         topology_.begin_retry(replay_.is_last);
     } else {

@@ -6,6 +6,7 @@
 #include <taskwire/detail/async/completions.hpp>
 #include <taskwire/detail/async/final_reason.hpp>
 #include <taskwire/detail/async/initiate.hpp>
+#include <taskwire/detail/broker/broker_facts.hpp>
 #include <taskwire/proto/encoded_method.hpp>
 
 namespace taskwire::detail {
@@ -15,7 +16,8 @@ class session;
 /// A connection as its handles see it: the base of every `session`, to which it forwards. No public
 /// header includes `session.hpp`, so programs see neither the protocol's machine nor changes to it.
 ///
-/// *Thread safety*: everything but `get_strand` and `server_properties` only on the strand.
+/// *Thread safety*: everything but `get_strand`, `server_properties` and `facts` only on the
+/// strand.
 class connection_core {
   public:
     static std::shared_ptr<connection_core> make(const asio::any_io_executor& executor,
@@ -28,8 +30,9 @@ class connection_core {
     completion_queue& queue() const { return *queue_; }
     const final_reason& why_ended() const { return why_ended_; }
     counters read_counters() const;
-    /// The broker's properties; they do not change once the connection is open.
+    /// The broker's properties and facts do not change once the connection is open.
     table_view server_properties() const;
+    const broker_facts& facts() const { return facts_; }
 
     /// Connects, logs in, opens; `opened` is called once.
     void start(operation_id operation, close_callback opened);
@@ -52,6 +55,7 @@ class connection_core {
 
     std::shared_ptr<completion_queue> queue_;
     final_reason why_ended_;
+    broker_facts facts_;
 };
 
 } // namespace taskwire::detail

@@ -21,6 +21,7 @@ channel_core* session::find(proto::channel_id where) const {
 }
 
 void session::on_event(const proto::event::opened&) {
+    facts_ = describe_broker(server_properties());
     log(queue(), log_level::info, "connected");
     proto::wipe(options_.protocol.credentials.password);
     renew_before_expiry();

@@ -11,8 +11,6 @@ namespace {
 constexpr std::size_t name_size_max = 255; // a short string of AMQP
 constexpr std::size_t uuid_size = 36;
 constexpr std::string_view lease_infix = ".lease.";
-/// RabbitMQ 3 drops a message at its first requeue if a queue has the limit -1.
-constexpr broker_version knows_no_delivery_limit{4, 0, 0};
 
 /// Routes dead letters to `queue` through the default exchange.
 void append_target(table& to, const std::string& queue) {
@@ -59,10 +57,6 @@ std::string failed_queue_of(const std::string& queue) {
     return queue + ".failed";
 }
 
-bool needs_high_priority_retry_queues(const broker_version& on) {
-    return on >= broker_version{4, 0, 0} && on < broker_version{4, 3, 0};
-}
-
 std::string retry_queue_name(const std::string& queue, std::chrono::milliseconds time,
                              retry_priority priority) {
     return queue + (priority == retry_priority::high ? ".retry.high." : ".retry.") +
@@ -84,10 +78,10 @@ planned_queue plan_work_queue(const std::string& queue, queue_type type,
     return {queue, std::move(arguments), std::move(former)};
 }
 
-planned_queue plan_failed_queue(const std::string& failed_queue, const broker_version& on) {
+planned_queue plan_failed_queue(const std::string& failed_queue, const broker_facts& facts) {
     table arguments;
     arguments.append("x-queue-type", "quorum");
-    if (on >= knows_no_delivery_limit)
+    if (facts.can_disable_delivery_limit)
         arguments.append("x-delivery-limit", -1);
     table former = arguments;
     append_target(arguments, failed_queue + ".dropped");
@@ -126,13 +120,13 @@ std::string schedule_queue_of(const std::string& queue) {
     return queue + ".schedule";
 }
 
-planned_queue plan_schedule_queue(const std::string& queue, const broker_version& on) {
+planned_queue plan_schedule_queue(const std::string& queue, const broker_facts& facts) {
     table arguments;
     arguments.append("x-queue-type", "quorum");
     arguments.append("x-single-active-consumer", true);
     append_target(arguments, schedule_queue_of(queue)); // x-death shows the broker's clock
     table before_upgrade = arguments;
-    if (on >= knows_no_delivery_limit)
+    if (facts.can_disable_delivery_limit)
         arguments.append("x-delivery-limit", -1);
     return {schedule_queue_of(queue), std::move(arguments), std::move(before_upgrade)};
 }

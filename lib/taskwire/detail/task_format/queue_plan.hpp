@@ -1,6 +1,6 @@
 #pragma once
 
-#include <taskwire/detail/task_format/broker_version.hpp>
+#include <taskwire/detail/broker/broker_facts.hpp>
 #include <taskwire/detail/task_format/queue_name_error.hpp>
 #include <taskwire/queue_type.hpp>
 
@@ -16,7 +16,7 @@
 /// The names and arguments of the queues that belong to a work queue QUEUE: QUEUE itself,
 /// `QUEUE.failed` for tasks that have failed for good, and the retry queues `QUEUE.retry.<ms>`, in
 /// which tasks wait before they return to QUEUE. The arguments suit RabbitMQ 3.10 and later;
-/// functions whose result depends on the version take it as a parameter.
+/// functions whose result depends on the broker take its facts as a parameter.
 namespace taskwire::detail::task_format {
 
 /// The declaration of a durable queue.
@@ -41,13 +41,9 @@ class planned_queue {
 /// The longest time of a retry queue. Every broker version accepts a TTL that fits into 32 bits.
 inline constexpr std::chrono::milliseconds retry_delay_max{4'294'967'295};
 
-/// On RabbitMQ 4.0 to 4.2 a quorum queue expires only the message that it would deliver next, and
-/// prefers messages with a priority above 4. Tasks of both kinds would block each other in one
-/// retry queue, so on those versions high-priority tasks get separate retry queues.
-/// Source: rabbit_fifo.erl, expire_msgs/4; rabbit_fifo_q.erl, next/1.
+/// With `broker_facts::priorities_delay_expiry`, high-priority tasks get separate retry queues.
 enum class retry_priority { normal, high };
 
-bool needs_high_priority_retry_queues(const broker_version& on);
 constexpr bool is_high_priority(std::optional<std::uint8_t> priority) {
     return priority > 4;
 }
@@ -69,7 +65,7 @@ planned_queue plan_work_queue(const std::string& queue, queue_type type,
 
 /// A quorum queue that drops nothing, even if a policy limits it. When full, it rejects publishes.
 /// It holds any dead letters until a queue `<failed_queue>.dropped` exists.
-planned_queue plan_failed_queue(const std::string& failed_queue, const broker_version& on);
+planned_queue plan_failed_queue(const std::string& failed_queue, const broker_facts& facts);
 
 /// A quorum queue that moves each task to the tail of `queue` after `time`. It keeps a task until
 /// `queue` has confirmed it, and rejects publishes when it is full. The queue itself never expires,
@@ -93,7 +89,7 @@ bool is_lease_of(const std::string& queue, std::string_view name);
 std::string schedule_queue_of(const std::string& queue);
 
 /// The queue in which the schedulers of `queue` keep their state. It serves one consumer at a time.
-planned_queue plan_schedule_queue(const std::string& queue, const broker_version& on);
+planned_queue plan_schedule_queue(const std::string& queue, const broker_facts& facts);
 
 /// `QUEUE.reply.<id>`, for one run of a producer; `queue` is "" if it publishes to an exchange. The
 /// broker deletes it after a day without a consumer. It is classic by default, because each new

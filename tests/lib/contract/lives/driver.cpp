@@ -4,7 +4,7 @@
 #include <deque>
 #include <thread>
 
-#include <taskwire/detail/session/server_version.hpp>
+#include <taskwire/detail/broker/broker_version.hpp>
 
 #include "ledger.hpp"
 #include "programs.hpp"
@@ -116,7 +116,7 @@ class driver {
                 log_.access([](const history& past) { return past.broker_version; });
             const auto margin = life_.interface == api::run ? 4s : 1s;
             const auto length =
-                version < std::array{4U, 3U, 0U} ? 2s : short_consumer_timeout + margin;
+                version < detail::broker_version{4, 3, 0} ? 2s : short_consumer_timeout + margin;
             const auto end = std::chrono::steady_clock::now() + length;
             while (std::chrono::steady_clock::now() < end && !log_.has_errors())
                 program_.receive(reaction::fail, glance);
@@ -330,7 +330,7 @@ broker_under_test find_broker(std::string_view url) {
     const auto options = client_options::from_uri(url);
     client_thread thread;
     const auto link = take(connection::connect(thread.executor(), options.connect, use_future));
-    return {options, detail::server_version(link.server_properties())};
+    return {options, detail::version_of(link.server_properties())};
 }
 
 history run_life(const plan& life, const broker_under_test& broker) {

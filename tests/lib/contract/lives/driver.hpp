@@ -1,7 +1,5 @@
 #pragma once
 
-#include <array>
-
 #include <taskwire/client_options.hpp>
 
 #include "history.hpp"
@@ -11,7 +9,7 @@ namespace taskwire::test::lives {
 
 struct broker_under_test {
     client_options options;
-    std::array<unsigned, 3> version{};
+    detail::broker_version version{};
 };
 
 /// Throws if the broker cannot be reached.

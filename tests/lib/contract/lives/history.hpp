@@ -1,6 +1,5 @@
 #pragma once
 
-#include <array>
 #include <chrono>
 #include <cstdint>
 #include <mutex>
@@ -9,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include <taskwire/detail/broker/broker_version.hpp>
 #include <taskwire/message.hpp>
 #include <taskwire/settle_result.hpp>
 
@@ -42,7 +42,7 @@ struct ack_up_to_call {
 
 /// What happened in a life, as far as programs can see it.
 struct history {
-    std::array<unsigned, 3> broker_version{};
+    detail::broker_version broker_version{};
     std::set<int> confirmed{};
     std::vector<event> events{};
     std::vector<ack_up_to_call> ack_up_to_calls{};

@@ -306,7 +306,9 @@ class ledger {
     bool is_quorum() const { return queue().kind == queue_kind::quorum; }
     bool is_stream() const { return queue().kind == queue_kind::stream; }
     bool has_consumer() const { return life_.interface != api::channel; }
-    bool has_free_requeue() const { return past_.broker_version >= std::array{4U, 3U, 0U}; }
+    bool has_free_requeue() const {
+        return past_.broker_version >= detail::broker_version{4, 3, 0};
+    }
     bool requeues_on_throw() const {
         return life_.handler.on_throw != on_throw::reject && !is_stream();
     }
@@ -393,7 +395,7 @@ class ledger {
     /// Each delivery to the program can cost an attempt, and so can the close. Before 4.3, so can
     /// a delivery that crosses a cancel.
     bool may_exceed_limit(const account& message) const {
-        const bool has_default = past_.broker_version >= std::array{4U, 0U, 0U};
+        const bool has_default = past_.broker_version >= detail::broker_version{4, 0, 0};
         if (!is_quorum() || (!queue().delivery_limit && !has_default))
             return false;
         const int closes = has_consumer() ? 1 : 0;
@@ -433,7 +435,7 @@ class ledger {
 
 } // namespace
 
-std::string_view broker_defect(const plan& life, const std::array<unsigned, 3>& broker_version) {
+std::string_view broker_defect(const plan& life, const detail::broker_version& broker_version) {
     const auto& queue = life.queue;
     const bool may_cancel =
         !asks_for_order(life) || life.count({operation::pause, operation::set_prefetch,
@@ -441,7 +443,7 @@ std::string_view broker_defect(const plan& life, const std::array<unsigned, 3>& 
     const bool has_standby =
         queue.has_single_active_consumer && queue.second_consumer == rival::busy;
     const bool is_affected = queue.kind == queue_kind::classic && has_standby && may_cancel &&
-                             broker_version < std::array{4U, 0U, 0U};
+                             broker_version < detail::broker_version{4, 0, 0};
     return is_affected ? exempt::classic_standby : "";
 }
 

@@ -1,6 +1,5 @@
 #pragma once
 
-#include <array>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -20,7 +19,7 @@ struct finding {
 };
 
 /// Names the reason if this broker cannot survive the plan, which must then be left out.
-std::string_view broker_defect(const plan& life, const std::array<unsigned, 3>& broker_version);
+std::string_view broker_defect(const plan& life, const detail::broker_version& broker_version);
 
 /// Checks what the manual promises for this plan. It knows nothing of how the library does it.
 std::vector<finding> judge(const plan& life, const history& past);

@@ -1,10 +1,12 @@
 #include <common/task_format/format.hpp>
+#include <taskwire/detail/broker/broker_version.hpp>
 
 #include <doctest/doctest.h>
 
 using namespace taskwire::tools;
 using namespace std::chrono_literals;
 using taskwire::table;
+using taskwire::detail::facts_for;
 
 TEST_CASE("a work queue dead-letters to its failed queue") {
     const auto quorum = plan_work_queue("mails", queue_type::quorum, "mails.failed");
@@ -35,11 +37,11 @@ TEST_CASE("a failed queue drops nothing, and has no delivery limit where that ca
             .append("x-dead-letter-strategy", "at-least-once")
             .append("x-overflow", "reject-publish");
     };
-    CHECK(plan_failed_queue("mails.failed", {}).arguments() == limited_by({}));
-    CHECK(plan_failed_queue("mails.failed", {3, 10, 8}).arguments() == limited_by({}));
-    CHECK(plan_failed_queue("mails.failed", {3, 13, 7}).arguments() == limited_by({}));
-    CHECK(plan_failed_queue("mails.failed", {4, 0, 0}).arguments() == limited_by(-1));
-    CHECK(plan_failed_queue("mails.failed", {4, 3, 6}).arguments() == limited_by(-1));
+    CHECK(plan_failed_queue("mails.failed", facts_for({})).arguments() == limited_by({}));
+    CHECK(plan_failed_queue("mails.failed", facts_for({3, 10, 8})).arguments() == limited_by({}));
+    CHECK(plan_failed_queue("mails.failed", facts_for({3, 13, 7})).arguments() == limited_by({}));
+    CHECK(plan_failed_queue("mails.failed", facts_for({4, 0, 0})).arguments() == limited_by(-1));
+    CHECK(plan_failed_queue("mails.failed", facts_for({4, 3, 6})).arguments() == limited_by(-1));
 }
 
 TEST_CASE("a rung gives its tasks back to the queue, and never expires") {
