@@ -139,9 +139,9 @@ async def backlog_of_queues(trial, mails, thumbs):
 async def many_slots(trial, urgent, bulk):
     workers = [await trial.worker([urgent, bulk], "--strict", "-j", 8) for _ in range(2)]
     for _ in range(8):
-        await trial.burst([urgent, bulk], "held", "plain")
+        async with trial.between_fetches(*workers):
+            await trial.burst([urgent, bulk], "held", "plain")
         await trial.settle()
-        await trial.end_of_fetches(*workers)
     await trial.finish(*workers)
 
 

@@ -28,6 +28,8 @@ class Proxy:
         self.errors = []  # why the broker closed a channel
         self.lost_connections = []  # why the broker closed a connection
         self.cancelled = asyncio.Event()
+        self.may_consume = asyncio.Event()  # while it is clear, a basic.consume waits here with all behind it
+        self.may_consume.set()
 
     async def listen(self):
         """Returns the port."""
@@ -39,8 +41,11 @@ class Proxy:
         self.server.close()
         await asyncio.gather(*self.relays)
 
+    def has_consumer(self, queues):
+        return any(queue in queues for each in self.connections for queue in each.consumed_queues.values())
+
     async def end_of_consumers(self, queues):
-        while any(queue in queues for each in self.connections for queue in each.consumed_queues.values()):
+        while self.has_consumer(queues):
             self.cancelled.clear()
             await self.cancelled.wait()
 
@@ -68,7 +73,10 @@ class Proxy:
 
         with contextlib.suppress(OSError):
             while data := await reader.read(1 << 18):
-                in_flight.append((data, [on_method(*each) for each in parser.feed(data)]))
+                methods = list(parser.feed(data))
+                if any(method == CONSUME for _, method, _ in methods):
+                    await self.may_consume.wait()
+                in_flight.append((data, [on_method(*each) for each in methods]))
                 if self.round_trip_s:
                     asyncio.get_running_loop().call_later(self.round_trip_s / 2, deliver)
                 else:

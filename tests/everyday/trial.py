@@ -20,8 +20,7 @@ TASK_SH = pathlib.Path(__file__).resolve().with_name("task.sh")
 STALL_S = 20  # without any event, while a task is ready and a worker is free
 PATIENCE_S = 90  # without any event, in other steps
 STEP_MAX_S = 300  # however many events there are
-# The limit for `end_of_fetches`, because workers of earlier releases may never cancel their consumers.
-FETCH_MAX_S = 3
+FETCH_MAX_S = 15  # a consumer that lasts longer is no fetch: some sites and earlier releases keep theirs
 
 
 class Aborted(Exception):
@@ -71,6 +70,7 @@ class Trial:
         self.findings = []  # (check, text), for what shows only while the job runs
         self.left = {}  # the ready tasks of each queue after the job
         self.is_complete = False
+        self.has_lasting_consumers = False
         self.refused = []  # the processes that ended the job with one of the site's refusals
 
     # The steps of a job.
@@ -144,12 +144,24 @@ class Trial:
             self.findings.append(("waited", f"{' '.join(self.startable_tasks()[:5])} waited while a worker was free"))
             raise Aborted
 
-    async def end_of_fetches(self, *workers):
-        """A worker that has lost the race for a task cancels its consumer 100 ms later. A burst right after
-        `settle` would often cross that cancel, and cause the redelivery that `accepted-limits` lists."""
-        ends = asyncio.gather(*(each.proxy.end_of_consumers(self.queues) for each in workers))
-        with contextlib.suppress(asyncio.TimeoutError):
-            await asyncio.wait_for(ends, FETCH_MAX_S)
+    @contextlib.asynccontextmanager
+    async def between_fetches(self, *workers):
+        """Waits until no worker has a consumer, and holds new ones back. A task that is published meanwhile cannot
+        cross a cancel, which would cause the redelivery that `accepted-limits` lists."""
+        proxies = [each.proxy for each in workers]
+        try:
+            async with asyncio.timeout(0 if self.has_lasting_consumers else FETCH_MAX_S):
+                while busy := [each for each in proxies if each.has_consumer(self.queues)]:
+                    await busy[0].end_of_consumers(self.queues)
+            for proxy in proxies:
+                proxy.may_consume.clear()
+        except TimeoutError:
+            self.has_lasting_consumers = True
+        try:
+            yield
+        finally:
+            for proxy in proxies:
+                proxy.may_consume.set()
 
     async def further_starts(self, count):
         total = len(self.attempts) + count
