@@ -21,8 +21,6 @@ set(client_sources
     taskwire/detail/async/process.cpp
     taskwire/detail/async/records.cpp
     taskwire/detail/broker/broker_facts.cpp
-    taskwire/detail/calls/rpc_core.cpp
-    taskwire/detail/calls/rpc_reply.cpp
     taskwire/detail/consuming/consumer_closing.cpp
     taskwire/detail/consuming/consumer_core.cpp
     taskwire/detail/consuming/consumer_ending.cpp
@@ -34,14 +32,17 @@ set(client_sources
     taskwire/detail/consuming/handler_pool.cpp
     taskwire/detail/consuming/handler_pool_settling.cpp
     taskwire/detail/consuming/remote_call.cpp
+    taskwire/detail/consuming/rpc_core.cpp
+    taskwire/detail/consuming/rpc_reply.cpp
     taskwire/detail/publishing/publisher_core.cpp
+    taskwire/detail/recovery/client_actions.cpp
     taskwire/detail/recovery/client_core.cpp
-    taskwire/detail/recovery/client_declaring.cpp
-    taskwire/detail/recovery/client_overdue.cpp
     taskwire/detail/recovery/client_reporting.cpp
     taskwire/detail/recovery/client_requests.cpp
-    taskwire/detail/recovery/client_restoring.cpp
     taskwire/detail/recovery/login_certificate.cpp
+    taskwire/detail/recovery/restoration.cpp
+    taskwire/detail/recovery/restoration_members.cpp
+    taskwire/detail/recovery/restoration_topology.cpp
     taskwire/detail/session/channel_core.cpp
     taskwire/detail/session/connection_core.cpp
     taskwire/detail/session/session.cpp

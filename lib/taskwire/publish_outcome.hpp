@@ -6,7 +6,7 @@
 #include <system_error>
 #include <utility>
 
-#include <taskwire/detail/publishing/outgoing.hpp>
+#include <taskwire/detail/session/outgoing.hpp>
 #include <taskwire/proto/publish_window.hpp>
 
 namespace taskwire {

@@ -4,7 +4,7 @@
 #include <optional>
 
 #include <taskwire/client.hpp>
-#include <taskwire/detail/calls/rpc_core.hpp>
+#include <taskwire/detail/consuming/rpc_core.hpp>
 #include <taskwire/rpc_options.hpp>
 
 namespace taskwire {

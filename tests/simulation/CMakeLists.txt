@@ -7,12 +7,18 @@ add_compile_options(-UNDEBUG $<$<CONFIG:Debug>:-Og>)
 
 get_target_property(machines taskwire_proto SOURCES)
 list(TRANSFORM machines PREPEND ${PROJECT_SOURCE_DIR}/proto/)
+set(decisions failure.cpp detail/consuming/consumer_ending.cpp detail/consuming/declared_queue.cpp
+    detail/recovery/restoration.cpp detail/recovery/restoration_members.cpp
+    detail/recovery/restoration_topology.cpp)
+list(TRANSFORM decisions PREPEND ${PROJECT_SOURCE_DIR}/lib/taskwire/)
 add_executable(simulate main.cpp world.cpp scenario.cpp link.cpp broker.cpp session.cpp
-    session_channel.cpp network.cpp client.cpp client_events.cpp producer.cpp worker.cpp
-    subscriber.cpp regressions.cpp ../support/print.cpp ${machines})
+    session_channel.cpp network.cpp client.cpp client_actions.cpp client_events.cpp client_setup.cpp
+    producer.cpp worker.cpp worker_life.cpp subscriber.cpp recovery_judge.cpp rules.cpp
+    regressions.cpp ../support/print.cpp ${machines} ${decisions})
 target_compile_definitions(simulate PRIVATE
     $<TARGET_PROPERTY:taskwire_proto,COMPILE_DEFINITIONS>)
-target_include_directories(simulate PRIVATE ${PROJECT_SOURCE_DIR}/proto ${PROJECT_SOURCE_DIR}/tests)
+target_include_directories(simulate PRIVATE ${PROJECT_SOURCE_DIR}/proto ${PROJECT_SOURCE_DIR}/lib
+    ${PROJECT_SOURCE_DIR}/tests)
 target_link_libraries(simulate PRIVATE taskwire_build)
 
 taskwire_add_test(simulation-short fast COMMAND simulate --seeds 1 300)

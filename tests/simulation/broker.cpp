@@ -17,6 +17,7 @@ broker::broker(const scenario& scene, dice& rolled, transcript& written)
     : options(scene), roll(rolled), log(written) {
     store_.reserve(std::size_t{4} * scene.task_count);
     logged_.resize(scene.task_count + 1);
+    add_queue({.name = std::string{silent_queue}, .durable = true, .ready = {}, .consumers = {}});
 }
 
 queue* broker::find_queue(std::string_view name) {
@@ -125,7 +126,8 @@ void broker::deliver(time_point now) {
         std::size_t refused = 0;
         while (!each->ready.empty() && refused < consumers.size()) {
             each->next_consumer = (each->next_consumer + 1) % consumers.size();
-            const auto& consumer = consumers[each->next_consumer];
+            const auto& consumer =
+                consumers[each->has_single_active_consumer ? 0 : each->next_consumer];
             if (!consumer.owner->takes_delivery(consumer.channel)) {
                 ++refused;
                 continue;

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include <simulation/link.hpp>
+#include <simulation/rules.hpp>
 #include <simulation/scenario.hpp>
 
 namespace taskwire::simulation {
@@ -38,6 +39,7 @@ struct queue {
     std::vector<consumer_of_queue> consumers;
     std::size_t next_consumer = 0;
     bool was_consumed = false;
+    bool has_single_active_consumer = false;
 };
 
 struct exchange {
@@ -49,6 +51,8 @@ struct exchange {
 
 /// It belongs to a program that is not part of the model.
 inline constexpr std::string_view foreign_exchange = "foreign";
+/// Its node may crash: see `scenario::silence`. It exists from the start, and gets no messages.
+inline constexpr std::string_view silent_queue = "silent";
 
 struct binding {
     std::string exchange;
@@ -82,6 +86,7 @@ class broker {
     const scenario& options;
     dice& roll;
     transcript& log;
+    rule_coverage rules;
 
     // topology
     queue* find_queue(std::string_view name);

@@ -6,9 +6,6 @@
 
 namespace taskwire::simulation {
 
-namespace on = proto::recovery_event;
-namespace act_ = proto::recovery_action;
-
 client::client(network& net, const scenario& options, dice& roll, transcript& log, task_book& book,
                unsigned number, bool produces, std::uint32_t workers)
     : net_(net),
@@ -17,16 +14,20 @@ client::client(network& net, const scenario& options, dice& roll, transcript& lo
       log_(log),
       name_("client." + std::to_string(number)),
       exclusive_name_("own." + std::to_string(number)),
-      recovery_(options.recovery, roll.next()) {
+      restoration_(options.recovery, options.connection.request_timeout, roll.next()),
+      referee_(options, net.host().rules) {
     if (produces)
         producer_.emplace(*this, options, roll, book);
     for (std::uint32_t i = 0; i < workers; ++i)
-        workers_.emplace_back(*this, options, roll, book, i);
-    act(recovery_.next(on::start{}, beginning), beginning);
+        workers_.emplace_back(*this, options, roll, book, "jobs");
+    for (std::uint32_t i = 0; i < options.silent_consumer_count; ++i)
+        workers_.emplace(workers_.begin(), *this, options, roll, book, silent_queue);
+    restoration_.start(beginning);
+    execute_actions(beginning);
 }
 
 time_point client::due() const {
-    auto next = std::min({attempt_.at, wait_until_, written_at_});
+    auto next = std::min({attempt_.at, restoration_.deadline(), written_at_});
     if (link_ != nullptr) {
         next = std::min(next, link_->to_client.due());
         if (machine_->queued_bytes() != 0 && writing_ == 0 && link_->to_broker.room() != 0)
@@ -34,11 +35,11 @@ time_point client::due() const {
     }
     if (machine_)
         next = std::min(next, machine_->deadline());
-    if (is_restoring())
-        next = std::min(next, control_at_);
+    if (wants_setup())
+        next = std::min(next, setup_at_);
     if (producer_)
         next = std::min(next, producer_->deadline());
-    if (usable()) {
+    if (is_usable()) {
         if (producer_)
             next = std::min(next, producer_->due());
         for (const auto& each : workers_)
@@ -50,9 +51,9 @@ time_point client::due() const {
 void client::step(time_point now) {
     if (attempt_.at <= now)
         on_attempt(now);
-    if (wait_until_ <= now) {
-        wait_until_ = never;
-        act(recovery_.next(on::timer{}, now), now);
+    if (restoration_.deadline() <= now) {
+        restoration_.on_deadline(now);
+        execute_actions(now);
     }
     if (written_at_ <= now) {
         written_at_ = never;
@@ -67,54 +68,20 @@ void client::step(time_point now) {
         drain(now);
         check(!machine_ || machine_->deadline() > now, "a deadline that has passed is dealt with");
     }
-    if (machine_ && control_at_ <= now)
-        open_control(now);
+    if (wants_setup() && setup_at_ <= now) {
+        setup_at_ = never;
+        open_channel(purpose::setup_open, 0, now);
+    }
     if (producer_ && producer_->deadline() <= now)
         producer_->on_deadline(now);
-    if (usable() && producer_)
+    if (is_usable() && producer_)
         producer_->step(now);
     for (auto& each : workers_)
-        if (usable())
+        if (is_usable())
             each.step(now);
+    execute_actions(now);
     if (machine_)
         drain(now);
-}
-
-/// Carries out an action of recovery.
-void client::act(const proto::any_recovery_action& action, time_point now) {
-    log_.add(action.index());
-    if (const auto* connect = std::get_if<act_::connect>(&action)) {
-        if (log_.printing())
-            log_.print(now, name_, "connect to endpoint " + std::to_string(connect->endpoint));
-        judge_patience(now);
-        attempt_ = net_.connect(connect->endpoint, now);
-    } else if (const auto* wait = std::get_if<act_::wait>(&action)) {
-        check(wait->until >= now && wait->until - now <= options_.recovery.pause_max,
-              "a pause is no longer than the longest");
-        wait_until_ = wait->until;
-    } else if (const auto* replay = std::get_if<act_::replay>(&action)) {
-        begin_restoring(*replay, now);
-    } else if (const auto* done = std::get_if<act_::done>(&action)) {
-        check((done->retry_at == never) == record_.is_complete(), "what is put off is retried");
-        wait_until_ = done->retry_at;
-        if (log_.printing())
-            log_.print(now, name_, record_.is_complete() ? "established" : "established in part");
-    } else if (const auto* last = std::get_if<act_::give_up>(&action)) {
-        check(!last->reason.code, "recovery gives up only when it is asked to");
-    } else {
-        check(false, "recovery is told only what may happen");
-    }
-}
-
-/// Pauses are random, so a few may be short, but not many in a row.
-void client::judge_patience(time_point now) {
-    const auto rounds = recovery_.failed_rounds();
-    if (rounds == 0)
-        failing_since_ = now;
-    constexpr std::uint32_t rounds_min = 40; // after that many the pauses are at their longest
-    if (rounds > rounds_min)
-        check(now - failing_since_ >= rounds * options_.recovery.pause_max / 16,
-              "a broker that is away is not called incessantly");
 }
 
 void client::on_attempt(time_point now) {
@@ -123,7 +90,8 @@ void client::on_attempt(time_point now) {
     if (link_ == nullptr) {
         const auto fault =
             attempt_.fault ? attempt_.fault : std::make_error_code(std::errc::connection_refused);
-        return act(recovery_.next(on::connect_failed{{fault, {}, false, {}}}, now), now);
+        restoration_.on_connect_failed({fault}, false, now);
+        return execute_actions(now);
     }
     auto options = options_.connection;
     options.epoch_first = epoch_next_;
@@ -164,6 +132,7 @@ void client::drain(time_point now) {
             break;
         judge_event(*event);
         on_event(*event, now);
+        execute_actions(now);
     }
     if (!machine_)
         return;
@@ -220,31 +189,13 @@ void client::judge() const {
 }
 
 void client::shut_down(time_point now) {
-    act(recovery_.next(on::stop{}, now), now);
-    attempt_.at = wait_until_ = never;
+    restoration_.stop({}, now);
+    execute_actions(now);
+    attempt_.at = never;
     if (!machine_)
         return;
     machine_->close(now);
     drain(now);
-}
-
-void client::judge_topology() {
-    auto& there = net_.host();
-    check(record_.is_complete(), "what was refused for a while is there in the end");
-    check(!options_.exclusive_queue || lost_a_step_ || there.find_queue(exclusive_name_) != nullptr,
-          "an exclusive queue is declared again, whatever else is refused");
-    constexpr std::size_t all_steps = 8;
-    check(!options_.foreign_binding || foreign_is_refused_ || lost_a_step_ ||
-              setup_done_ < all_steps ||
-              there.is_bound({std::string{foreign_exchange}, "jobs", name_}),
-          "a binding waits for another program's exchange");
-    if (!options_.extra_topology || extra_is_refused_ || setup_done_ < 4 || !all_restored_)
-        return;
-    check(there.find_exchange("extra") != nullptr, "an exchange is declared again");
-    check(own_queue_.empty() || there.find_queue(own_queue_) != nullptr,
-          "a server-named queue is declared again");
-    check(setup_done_ < 6 || there.is_bound({"extra", own_queue_, own_queue_}),
-          "a binding follows its queue's new name");
 }
 
 } // namespace taskwire::simulation

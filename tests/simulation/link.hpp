@@ -5,6 +5,7 @@
 #include <map>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include <simulation/scenario.hpp>
 #include <taskwire/proto/ring.hpp>
@@ -62,8 +63,15 @@ struct meant_ack {
     std::uint64_t count = 0;
     /// Consecutive acknowledgements may share a frame if they have the same group, other than 0.
     std::uint64_t merge_group = 0;
+    bool is_of_close = false; ///< not the application has sent it, but its close
 
     bool is_cancel() const { return count == 0; }
+};
+
+/// What the manual promises for a consumer whose channel the program is closing.
+struct promised_end {
+    bool keeps_order = false;
+    std::vector<std::uint64_t> unseen; ///< the numbers of deliveries that must lose no attempt
 };
 
 /// A TCP connection between a client and the broker.
@@ -73,8 +81,11 @@ struct link {
 
     pipe to_broker;
     pipe to_client;
-    bool faulty = false; ///< was stalled or silenced: either end may give up
+    bool faulty = false;          ///< was stalled or silenced: either end may give up
+    bool has_met_silence = false; ///< a silent queue has blocked one of its channels
+    bool has_met_alarm = false;
     std::map<std::uint16_t, std::deque<meant_ack>> acks_under_way; ///< by channel
+    std::map<std::uint16_t, promised_end> promised_ends;           ///< likewise
 
     void go_silent() {
         faulty = true;

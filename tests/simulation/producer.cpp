@@ -28,7 +28,10 @@ time_point producer::due() const {
 void producer::step(time_point now) {
     if (channel_.number == 0 && open_at_ <= now) {
         open_at_ = never;
-        channel_ = owner_->open_channel(purpose::producer_open, 0, now);
+        if (id_ == 0)
+            id_ = owner_->restoration().add_publisher();
+        else
+            owner_->restoration().on_unbound(id_);
     }
     if (cancel_at_ <= now)
         cancel(now);
@@ -36,11 +39,8 @@ void producer::step(time_point now) {
         hand_over(now);
 }
 
-void producer::on_opened(time_point now) {
-    owner_->request(channel_, spec::confirm::select{}, purpose::producer_select, 0, now);
-}
-
-void producer::on_selected(time_point now) {
+void producer::start(proto::channel_id channel, time_point now) {
+    channel_ = channel;
     is_selected_ = true;
     selected_at_ = now;
     last_sent_ = last_sequence_ = 0;
@@ -49,14 +49,19 @@ void producer::on_selected(time_point now) {
     send_waiting();
 }
 
-void producer::on_open_failed(time_point now) {
-    channel_ = {};
+void producer::on_ended(time_point now) {
+    id_ = 0;
     open_at_ = now + 200ms;
 }
 
-void producer::on_flow(bool active) {
-    flow_active_ = active;
-    send_waiting();
+/// The restoration gives it a channel of the next connection.
+void producer::on_connection_lost() {
+    if (id_ != 0)
+        open_at_ = never;
+}
+
+bool producer::may_publish() const {
+    return is_selected_ && !is_refused_ && !owner_->is_paused(channel_);
 }
 
 /// Publishes the next task, or lets it wait in the window, or has it refused.
@@ -300,7 +305,6 @@ void producer::on_channel_closed(const proto::close_reason& why, time_point now)
     }
     channel_ = {};
     is_refused_ = false;
-    flow_active_ = true;
     open_at_ = now + 10ms;
 }
 

@@ -3,6 +3,7 @@
 #include <vector>
 
 #include <simulation/tasks.hpp>
+#include <taskwire/detail/recovery/restoration_actions.hpp>
 #include <taskwire/proto/event.hpp>
 #include <taskwire/proto/publish_window.hpp>
 #include <taskwire/proto/ring.hpp>
@@ -25,12 +26,14 @@ class producer {
     void on_deadline(time_point now);
     proto::channel_id channel() const { return channel_; }
 
-    void on_opened(time_point now);
-    void on_selected(time_point now);
-    void on_open_failed(time_point now);
+    /// The channel is in confirm mode.
+    void start(proto::channel_id channel, time_point now);
+    /// The restoration has found no channel for it, so the application opens another publisher.
+    void on_ended(time_point now);
+    void on_connection_lost();
     void on_settled(const proto::event::settled& settled, time_point now);
     void on_returned(const proto::event::returned& returned);
-    void on_flow(bool active);
+    void send_waiting();
     void on_channel_closed(const proto::close_reason& why, time_point now);
     void judge() const;
 
@@ -51,10 +54,9 @@ class producer {
     /// Why the window ends a message.
     enum class cause { answer, loss, time, wish };
 
-    bool may_publish() const { return is_selected_ && !is_refused_ && flow_active_; }
+    bool may_publish() const;
     void hand_over(time_point now);
     void leave_silent_channel(time_point now);
-    void send_waiting();
     std::uint64_t publish(std::uint32_t task, bool immediate);
     void note_sent(flight& which, std::uint64_t sequence);
     void enter(proto::ticket which, flight added, std::uint64_t sequence);
@@ -71,10 +73,10 @@ class producer {
     const scenario* options_;
     dice* roll_;
     task_book* book_;
+    detail::member_id id_ = 0; ///< 0 until the publisher is opened
     proto::channel_id channel_;
     bool is_selected_ = false; ///< confirms are on: the window is open
     bool is_refused_ = false;  ///< the channel takes nothing more: channel_closed will follow
-    bool flow_active_ = true;
     time_point open_at_;
     time_point publish_at_;
     time_point cancel_at_ = never;

@@ -12,7 +12,7 @@ void draw_client(scenario& s, dice& roll) {
     auto& c = s.connection;
     c.input_buffer_size = std::size_t{16} << roll.below(9);
     c.heartbeat = std::chrono::seconds{roll.chance(70) ? roll.between(1, 10) : 0};
-    c.channel_max = 12; // as many as the broker keeps
+    c.channel_max = channel_count_max;
     c.frame_max = roll.chance(50) ? 8192 : 131'072;
     c.handshake_timeout = std::chrono::milliseconds{roll.between(1'500, 10'000)};
     c.request_timeout = std::chrono::milliseconds{roll.between(800, 10'000)};
@@ -74,7 +74,8 @@ void draw_window(scenario& s, dice roll) {
 void draw_broker(scenario& s, dice& roll) {
     constexpr std::array<std::uint32_t, 4> frame_sizes{0, 4096, 8192, 131'072};
     s.broker_frame_max = frame_sizes[roll.below(frame_sizes.size())];
-    s.broker_channel_max = static_cast<std::uint16_t>(roll.chance(50) ? 0 : roll.between(12, 2047));
+    s.broker_channel_max =
+        static_cast<std::uint16_t>(roll.chance(50) ? 0 : roll.between(channel_count_max, 2047));
     s.broker_heartbeat = static_cast<std::uint16_t>(roll.chance(70) ? roll.between(1, 10) : 0);
     s.confirm_delay = roll.chance(40) ? duration{0} : roll.between(duration{1ms}, duration{600ms});
     s.confirm_multiple = static_cast<unsigned>(roll.below(101));
@@ -144,6 +145,30 @@ void draw_refusals(scenario& s, dice roll) {
     s.away_answer = roll.below(proto::away_answers().size());
 }
 
+void draw_endings(scenario& drawn, dice roll) {
+    constexpr std::array choices{on_close::automatic, on_close::keep_attempts, on_close::keep_order,
+                                 on_close::plain};
+    if (roll.chance(30))
+        drawn.consumer_life_max = roll.between(duration{200ms}, duration{6s});
+    drawn.on_close = choices[roll.below(choices.size())];
+    drawn.has_single_active_consumer = roll.chance(25);
+    drawn.has_free_requeue = roll.chance(70);
+}
+
+/// The crash of the queue's node also ends the connections.
+void draw_silence(scenario& drawn, dice roll) {
+    if (!roll.chance(15))
+        return;
+    drawn.silent_consumer_count = static_cast<std::uint32_t>(roll.below(4));
+    drawn.declares_silent_queue = drawn.silent_consumer_count == 0 || roll.chance(70);
+    drawn.silence.from = beginning + roll.between(duration{1s}, drawn.faults_end - beginning);
+    drawn.silence.until = drawn.silence.from + roll.between(duration{1s}, duration{40s});
+    if (roll.chance(70))
+        drawn.connection.request_timeout = std::chrono::seconds{roll.between(10, 30)};
+    drawn.faults.push_back({.at = drawn.silence.from, .kind = fault_kind::reset});
+    order_faults(drawn);
+}
+
 } // namespace
 
 scenario::scenario(dice& roll) {
@@ -155,8 +180,9 @@ scenario::scenario(dice& roll) {
     draw_window(*this, roll);
     draw_refusals(*this, dice{dice{roll}.next()});
     draw_rare_faults(*this, dice{~dice{roll}.next()});
-    // With this offset the seeds of regressions.cpp do not merge, and so keep their meaning.
-    merges_acks = dice{dice{roll}.next() + 33529}.chance(50);
+    merges_acks = roll.chance(50);
+    draw_endings(*this, dice{roll.next()});
+    draw_silence(*this, dice{roll.next()});
 }
 
 } // namespace taskwire::simulation

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include <simulation/basics.hpp>
+#include <taskwire/consumer_options.hpp>
 #include <taskwire/proto/options.hpp>
 #include <taskwire/proto/publish_window.hpp>
 #include <taskwire/proto/recovery.hpp>
@@ -85,6 +86,17 @@ struct scenario {
     bool exclusive_queue = false; ///< with a name of its own
     bool foreign_binding = false; ///< to the exchange of another program
 
+    // the ends of consumers
+    duration consumer_life_max{}; ///< while there are faults; 0: the program closes none
+    taskwire::on_close on_close = on_close::automatic;
+    bool has_single_active_consumer = false;
+    bool has_free_requeue = false; ///< like RabbitMQ 4.3
+
+    // a queue whose node has crashed
+    std::uint32_t silent_consumer_count = 0; ///< of each client
+    bool declares_silent_queue = false;
+    refusal silence; ///< while a request to it blocks its channel
+
     // the client
     proto::connection_options connection;
     proto::recovery_options recovery;
@@ -123,6 +135,8 @@ struct scenario {
     time_point faults_end;
 };
 
+/// Of a connection, on both sides.
+inline constexpr std::uint16_t channel_count_max = 32;
 inline constexpr time_point beginning{std::chrono::hours{1}};
 
 } // namespace taskwire::simulation

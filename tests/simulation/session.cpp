@@ -29,7 +29,7 @@ session::session(broker& home, link& wire, unsigned number, time_point now)
 time_point session::due() const {
     if (ended())
         return never;
-    auto next = std::min(give_up_at_, confirm_at_);
+    auto next = std::min({give_up_at_, confirm_at_, silence_ends_at_});
     if (!blocked_)
         next = std::min(next, link_.to_broker.due());
     if (heartbeat_.count() != 0) {
@@ -53,6 +53,8 @@ void session::step(time_point now) {
     }
     if (confirm_at_ <= now)
         confirm_some();
+    if (silence_ends_at_ <= now)
+        end_silence();
     if (!ended() && give_up_at_ <= now) {
         check(link_.faulty || place_ == place::closing, "the client logs in in time");
         return finish();
@@ -228,8 +230,10 @@ void session::refuse(std::uint16_t number, reply_code code, std::string_view tex
     write(number,
           ch::close{static_cast<std::uint16_t>(code), text, blamed.class_id, blamed.method_number});
     auto& where = channels_[number];
+    auto backlog = std::move(where.backlog); // it may hold a channel.close
     release(where);
     home_.forget_consumers(*this, number);
+    where.backlog = std::move(backlog);
     where.place = channel_place::closing;
 }
 
@@ -270,6 +274,7 @@ queue* session::usable_queue(std::uint16_t number, std::string_view name, method
 void session::set_alarm(bool on, time_point now) {
     now_ = now;
     alarm_ = on;
+    link_.has_met_alarm = true;
     if (on || !std::exchange(blocked_, false))
         return;
     last_read_ = now;

@@ -1,8 +1,8 @@
 #pragma once
 
-#include <array>
 #include <cstring>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include <simulation/broker.hpp>
@@ -68,6 +68,10 @@ class session {
         std::uint64_t next_tag = 1;
         std::vector<unconfirmed> waiting; ///< publishes
         std::vector<unacked> deliveries;
+        std::vector<std::uint64_t> rejected; ///< the numbers of deliveries
+        bool was_cancelled_by_close = false;
+        /// While it waits for the silent queue: the methods that it has not handled yet.
+        std::vector<std::pair<method_id, std::string>> backlog;
         // content on its way in
         bool header_due = false;
         std::uint64_t body_due = 0;
@@ -106,6 +110,10 @@ class session {
 
     // session_channel.cpp: what happens on channels
     void on_channel_method(std::uint16_t number, method_id id, std::string_view arguments);
+    void handle_method(std::uint16_t number, method_id id, std::string_view arguments);
+    bool asks_silent_queue(method_id id, std::string_view arguments) const;
+    void end_silence();
+    void on_channel_close(std::uint16_t number);
     bool is_trapped(method_id id);
     void on_exchange_method(std::uint16_t number, method_id id, std::string_view arguments);
     void on_exchange_bind(std::uint16_t number, std::string_view arguments);
@@ -114,7 +122,7 @@ class session {
     void on_basic_method(std::uint16_t number, method_id id, std::string_view arguments);
     void on_consume(std::uint16_t number, std::string_view arguments);
     void on_cancel(std::uint16_t number, std::string_view arguments);
-    void take_meant(std::deque<meant_ack>& under_way, bool cancels);
+    void take_meant(std::uint16_t number, bool cancels);
     void take_merged(std::deque<meant_ack>& under_way, std::uint64_t count);
     void on_settle(std::uint16_t number, std::uint64_t tag, bool multiple, bool requeue);
     void on_content_frame(const frame& each);
@@ -132,8 +140,8 @@ class session {
     time_point now_;
     std::string in_;
     std::string out_;
-    std::array<channel, 13> channels_; ///< by number; a client here never needs more
-    std::uint32_t frame_max_ = 8192;   ///< 0: no limit
+    std::vector<channel> channels_;  ///< by number
+    std::uint32_t frame_max_ = 8192; ///< 0: no limit
     std::chrono::seconds heartbeat_{0};
     meant_ack meant_; ///< by the present acknowledgement
     bool alarm_ = false;
@@ -142,6 +150,7 @@ class session {
     std::uint32_t input_left_ = 0;
     std::size_t trapped_ = 0; ///< methods of the kind for which the broker closes
     time_point confirm_at_ = never;
+    time_point silence_ends_at_ = never; ///< if a channel has a backlog
     time_point give_up_at_;
     time_point last_read_;
     time_point last_written_;

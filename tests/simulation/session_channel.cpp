@@ -20,16 +20,49 @@ binding exchange_binding(const Method& method) {
             .leads_to_exchange = true};
 }
 
+/// The method has no member for that bit.
+bool has_no_wait(const q::declare& method, std::string_view arguments) {
+    return (static_cast<unsigned char>(arguments[3 + method.queue.size()]) & 0x10U) != 0;
+}
+
 } // namespace
 
 void session::on_channel_method(std::uint16_t number, method_id id, std::string_view arguments) {
-    check(number < channels_.size(), "the client uses few channels");
+    check(number <= channel_count_max, "the client stays within channel_max");
     home_.has_served = true;
+    channels_.resize(std::max<std::size_t>(channels_.size(), number + 1U));
+    auto& where = channels_[number];
+    const bool is_open = place_ == place::open && where.place == channel_place::open;
+    if (where.backlog.empty() && !(is_open && asks_silent_queue(id, arguments)))
+        return handle_method(number, id, arguments);
+    where.backlog.emplace_back(id, arguments);
+    link_.has_met_silence = true;
+    silence_ends_at_ = home_.options.silence.until;
+}
+
+/// A declaration with no-wait does not contact an existing queue.
+bool session::asks_silent_queue(method_id id, std::string_view arguments) const {
+    if (now_ < home_.options.silence.from || now_ >= home_.options.silence.until)
+        return false;
+    if (id == b::consume::id)
+        return decoded<b::consume>(arguments).queue == silent_queue;
+    return id == q::declare::id && decoded<q::declare>(arguments).queue == silent_queue &&
+           !has_no_wait(decoded<q::declare>(arguments), arguments);
+}
+
+void session::end_silence() {
+    silence_ends_at_ = never;
+    for (std::size_t number = 1; number < channels_.size(); ++number)
+        for (const auto& [id, arguments] : std::exchange(channels_[number].backlog, {}))
+            handle_method(static_cast<std::uint16_t>(number), id, arguments);
+}
+
+void session::handle_method(std::uint16_t number, method_id id, std::string_view arguments) {
     auto& where = channels_[number];
     const bool settles = id == b::ack::id || id == b::nack::id || id == b::reject::id;
     const bool cancels = id == b::cancel::id && (arguments.back() & 1) == 0; // not an answer
     if (settles || cancels)
-        take_meant(link_.acks_under_way[number], cancels);
+        take_meant(number, cancels);
     if (place_ == place::closing)
         return;
     if (is_trapped(id))
@@ -45,15 +78,14 @@ void session::on_channel_method(std::uint16_t number, method_id id, std::string_
         check(id == ch::open::id, "only channel.open goes out on a closed channel");
         where.place = channel_place::open;
         link_.acks_under_way.erase(number); // what the last channel of that number did not send
+        link_.promised_ends.erase(number);
         return write(number, ch::open_ok{});
     }
     check(!where.header_due && where.body_due == 0, "a publish is not interrupted");
     switch (id.packed()) {
     case ch::close::id.packed():
         decoded<ch::close>(arguments);
-        release(where);
-        home_.forget_consumers(*this, number);
-        return write(number, ch::close_ok{});
+        return on_channel_close(number);
     case ch::flow_ok::id.packed():
         decoded<ch::flow_ok>(arguments);
         return;
@@ -68,6 +100,21 @@ void session::on_channel_method(std::uint16_t number, method_id id, std::string_
         check(id.class_id == b::ack::id.class_id, "a channel is opened once");
         return on_basic_method(number, id, arguments);
     }
+}
+
+/// RabbitMQ counts an attempt for each delivery that the close returns.
+void session::on_channel_close(std::uint16_t number) {
+    auto& where = channels_[number];
+    const promised_end& promise = link_.promised_ends[number];
+    if (promise.keeps_order)
+        home_.rules.check(rule::order_is_kept, !where.was_cancelled_by_close);
+    for (const auto unseen : promise.unseen)
+        home_.rules.check(rule::attempts_are_kept,
+                          std::ranges::count(where.deliveries, unseen, &unacked::number) == 0 &&
+                              std::ranges::count(where.rejected, unseen) == 0);
+    release(where);
+    home_.forget_consumers(*this, number);
+    write(number, ch::close_ok{});
 }
 
 bool session::is_trapped(method_id id) {
@@ -133,11 +180,12 @@ void session::on_queue_declare(std::uint16_t number, std::string_view arguments)
         return;
     if (method.exclusive && !name.empty() && refuses(refusal_kind::lock))
         return refuse(number, reply_code::resource_locked, "exclusive elsewhere");
-    if (home_.find_queue(name) != nullptr) {
+    if (method.passive || home_.find_queue(name) != nullptr) {
         const auto* known = usable_queue(number, name, q::declare::id);
         if (known == nullptr)
             return;
-        if (known->durable != method.durable || known->auto_delete != method.auto_delete)
+        if (!method.passive &&
+            (known->durable != method.durable || known->auto_delete != method.auto_delete))
             return refuse(number, reply_code::precondition_failed, "inequivalent arg");
     } else {
         check(!name.starts_with("amq."), "a server-named queue is declared without a name");
@@ -148,9 +196,12 @@ void session::on_queue_declare(std::uint16_t number, std::string_view arguments)
                          .auto_delete = method.auto_delete,
                          .exclusive_to = method.exclusive ? this : nullptr,
                          .ready = {},
-                         .consumers = {}});
+                         .consumers = {},
+                         .has_single_active_consumer =
+                             method.arguments.find("x-single-active-consumer").has_value()});
     }
-    write(number, q::declare_ok{name, 0, 0});
+    if (!has_no_wait(method, arguments))
+        write(number, q::declare_ok{name, 0, 0});
 }
 
 void session::on_basic_method(std::uint16_t number, method_id id, std::string_view arguments) {
@@ -175,8 +226,13 @@ void session::on_basic_method(std::uint16_t number, method_id id, std::string_vi
         const auto method = decoded<b::nack>(arguments);
         return on_settle(number, method.delivery_tag, method.multiple, true);
     }
-    case b::reject::id.packed():
-        return on_settle(number, decoded<b::reject>(arguments).delivery_tag, false, true);
+    case b::reject::id.packed(): {
+        const auto tag = decoded<b::reject>(arguments).delivery_tag;
+        if (const auto found = std::ranges::find(where.deliveries, tag, &unacked::tag);
+            found != where.deliveries.end())
+            where.rejected.push_back(found->number);
+        return on_settle(number, tag, false, true);
+    }
     case b::publish::id.packed(): {
         const auto method = decoded<b::publish>(arguments);
         if (method.immediate)
@@ -216,20 +272,28 @@ void session::on_consume(std::uint16_t number, std::string_view arguments) {
 
 void session::on_cancel(std::uint16_t number, std::string_view arguments) {
     const std::string tag{decoded<b::cancel>(arguments).consumer_tag};
+    std::size_t cancelled_count = 0;
     for (auto& each : home_.queues)
-        std::erase_if(each->consumers, [&](const consumer_of_queue& known) {
+        cancelled_count += std::erase_if(each->consumers, [&](const consumer_of_queue& known) {
             return known.owner == this && known.channel == number && known.tag == tag;
         });
-    if ((arguments.back() & 1) == 0) // no-wait
+    if ((arguments.back() & 1) == 0)
         write(number, b::cancel_ok{tag});
+    else if (cancelled_count != 0) // no-wait, which otherwise only follows the broker's cancel
+        channels_[number].was_cancelled_by_close = true;
 }
 
 /// A cancel that an acknowledgement has overtaken may not come later. It never comes if it still
 /// waited its turn when the client closed the channel.
-void session::take_meant(std::deque<meant_ack>& under_way, bool cancels) {
+void session::take_meant(std::uint16_t number, bool cancels) {
+    auto& under_way = link_.acks_under_way[number];
     const auto found =
         std::find_if(under_way.begin(), under_way.end(),
                      [cancels](const meant_ack& each) { return each.is_cancel() == cancels; });
+    if (found == under_way.end() && !cancels && link_.promised_ends.contains(number)) {
+        meant_ = {.is_of_close = true};
+        return;
+    }
     check(found != under_way.end(), cancels ? "no acknowledgement overtakes a cancel"
                                             : "the client acknowledges only what it means to");
     meant_ = *found;
@@ -265,6 +329,11 @@ void session::on_settle(std::uint16_t number, std::uint64_t tag, bool multiple, 
             put_back(each);
         else
             settled.gone = true;
+    }
+    if (meant_.is_of_close) {
+        check(requeue && (done.count != 0 || tag == 0), "a close only requeues what is unsettled");
+        std::erase_if(known, covered);
+        return;
     }
     check(done.count != 0, "an acknowledgement names an outstanding delivery (406)");
     take_merged(link_.acks_under_way[number], done.count);

@@ -5,19 +5,37 @@
 
 namespace taskwire::simulation {
 
+namespace action = detail::restoration_action;
+
+namespace {
+
+proto::recovery_options always_stable() {
+    proto::recovery_options options;
+    options.stable_after = {};
+    return options;
+}
+
+} // namespace
+
 subscriber::connection::connection(broker& host, unsigned number)
     : wire(host.options, host.roll), server(host, wire, number, beginning) {}
 
 subscriber::subscriber(broker& host, const std::vector<spec::exchange::declare>& exchanges,
                        const spec::queue::declare& queue, const std::string& routing_key)
-    : host_(host), first_exchange_(exchanges.front().exchange), routing_key_(routing_key) {
+    : host_(host),
+      first_exchange_(exchanges.front().exchange),
+      routing_key_(routing_key),
+      needs_guards_(host.roll.chance(50)),
+      restoration_(always_stable(), proto::connection_options{}.request_timeout, 0) {
     using proto::encode_method;
-    record_.set_exchange_guards(host.roll.chance(50));
-    connect();
+    restoration_.start(now_);
+    while (restore()) {
+    }
+    const auto channel = open_channel();
     for (const auto& declaration : exchanges)
-        declare(encode_method(declaration));
-    declare(encode_method(queue));
-    queue_ = record_.last_declared_queue({});
+        declare(channel, encode_method(declaration));
+    declare(channel, encode_method(queue));
+    queue_ = restoration_.topology().last_declared_queue(channel);
     std::vector bindings{
         encode_method(spec::queue::bind{queue_, exchanges.back().exchange, routing_key, {}})};
     for (std::size_t i = 1; i < exchanges.size(); ++i) {
@@ -26,20 +44,21 @@ subscriber::subscriber(broker& host, const std::vector<spec::exchange::declare>&
         std::swap(bindings.back(), bindings[host.roll.below(bindings.size())]); // in any order
     }
     for (const auto& method : bindings)
-        declare(method);
-    check(!consume(), "a new subscriber can consume");
-    record_.consumer_began(queue_);
+        declare(channel, method);
+    restoration_.on_begun(restoration_.add_consumer(queue_));
+    while (restore()) {
+    }
 }
 
-void subscriber::connect() {
-    connections_.emplace_back(host_, connection_count_++);
-    exchange_frames();
-}
-
+/// What is left of the last recovery is dropped with its connection.
 void subscriber::reconnect() {
-    connect();
-    is_consuming_ = false;
-    record_.begin_replay();
+    while (const auto action = restoration_.poll())
+        if (std::holds_alternative<action::rename_queue>(*action))
+            execute(*action);
+    restoration_.on_lost({errc::connection_lost, {}, false, {}}, now_);
+    restoration_.retry_now(now_);
+    for (const auto count = connection_count_; count == connection_count_;)
+        execute(restoration_.poll().value());
 }
 
 void subscriber::end_old_connection() {
@@ -51,7 +70,7 @@ void subscriber::end_old_connection() {
 
 /// Runs both ends of the newest connection until neither has anything to send.
 subscriber::answer subscriber::exchange_frames() {
-    auto& [wire, server, machine, channel] = connections_.back();
+    auto& [wire, server, machine] = connections_.back();
     answer result;
     while (true) {
         while (!machine.output().empty()) {
@@ -71,57 +90,73 @@ subscriber::answer subscriber::exchange_frames() {
             result.has_delivery |= std::holds_alternative<proto::event::delivery>(*next);
             if (const auto* reply = std::get_if<proto::event::reply>(next))
                 result.arguments = reply->arguments;
-            if (const auto* closed = std::get_if<proto::event::channel_closed>(next)) {
-                result.refusal = *closed->reason;
-                channel.reset();
-            }
+            if (const auto* failed = std::get_if<proto::event::failed>(next))
+                result.fault = {failed->code,
+                                std::make_shared<close_reason>(machine.reason_of(failed->channel))};
         }
     }
 }
 
-subscriber::answer subscriber::request(proto::encoded_method method) {
-    auto& newest = connections_.back();
-    if (!newest.channel) {
-        newest.channel = newest.machine.open_channel(beginning).channel;
-        exchange_frames();
-    }
-    newest.machine.request(newest.channel.value(), std::move(method), beginning);
+proto::channel_id subscriber::open_channel() {
+    const auto channel = connections_.back().machine.open_channel(beginning).channel;
+    exchange_frames();
+    return channel;
+}
+
+subscriber::answer subscriber::request(proto::channel_id channel, proto::encoded_method method) {
+    connections_.back().machine.request(channel, std::move(method), beginning);
     return exchange_frames();
 }
 
-void subscriber::declare(const proto::encoded_method& method) {
-    const auto result = request(method);
-    check(!result.refusal, "a new subscriber can declare its topology");
-    record_.note({}, method, result.arguments);
-}
-
-std::optional<proto::close_reason> subscriber::consume() {
-    auto result = request(proto::encode_method(spec::basic::consume{.queue = queue_}));
-    is_consuming_ = !result.refusal;
-    connections_.back().channel.reset(); // the consumer keeps this channel
-    return std::move(result.refusal);
-}
-
-void subscriber::replay(proto::encoded_method step) {
-    const auto result = request(std::move(step));
-    if (result.refusal)
-        record_.step_failed(*result.refusal);
-    else if (const auto renaming = record_.step_succeeded(result.arguments))
-        queue_ = renaming->new_name;
+void subscriber::declare(proto::channel_id channel, const proto::encoded_method& method) {
+    const auto result = request(channel, method);
+    check(!result.fault, "a new subscriber can declare its topology");
+    restoration_.topology().note(channel, method, result.arguments);
 }
 
 bool subscriber::restore() {
-    if (auto step = record_.next_step())
-        replay(std::move(*step));
-    else if (!record_.is_complete())
-        record_.begin_retry(/*is_last=*/false);
-    else if (is_consuming_)
+    if (const auto action = restoration_.poll()) {
+        execute(*action);
+        return true;
+    }
+    if (restoration_.deadline() == never)
         return false;
-    else if (const auto reason = consume())
-        return record_.consumer_refused(queue_, *reason);
-    else
-        record_.consumer_restored(queue_);
+    now_ = restoration_.deadline();
+    restoration_.on_deadline(now_);
     return true;
+}
+
+void subscriber::execute(const action::any& next) {
+    if (std::holds_alternative<action::connect>(next)) {
+        connections_.emplace_back(host_, connection_count_++);
+        exchange_frames();
+        restoration_.on_opened(connections_.back().machine, needs_guards_, now_);
+    } else if (std::holds_alternative<action::open_step_channel>(next)) {
+        restoration_.on_step_channel(open_channel(), {}, now_);
+    } else if (const auto* step = std::get_if<action::send_step>(&next)) {
+        const auto result = request(step->channel, step->method);
+        restoration_.on_step_answer(step->channel, result.fault, result.arguments, now_);
+    } else if (const auto* closing = std::get_if<action::close_channel>(&next)) {
+        connections_.back().machine.close_channel(closing->channel, beginning);
+        exchange_frames();
+    } else if (const auto* renaming = std::get_if<action::rename_queue>(&next)) {
+        queue_ = renaming->name;
+    } else if (const auto* opening = std::get_if<action::open_consumer>(&next)) {
+        restoration_.on_consumer_channel(opening->id, open_channel(), {}, now_);
+    } else if (const auto* start = std::get_if<action::start_consumer>(&next)) {
+        const auto result =
+            request(start->channel, proto::encode_method(spec::basic::consume{.queue = queue_}));
+        restoration_.on_consumer_answer(start->id, start->channel, result.fault, false, now_);
+    } else if (const auto* report = std::get_if<action::report>(&next)) {
+        count_consumers(report->event);
+    }
+}
+
+void subscriber::count_consumers(const any_client_event& event) {
+    if (const auto* recovered = std::get_if<client_event::recovered>(&event))
+        reported_count_ = recovered->consumers;
+    else if (const auto* completed = std::get_if<client_event::completed>(&event))
+        reported_count_ += completed->consumers;
 }
 
 /// Consumers of a shared queue take turns, so each gets one of the messages.
@@ -164,16 +199,16 @@ std::deque<subscriber> draw_subscribers(broker& host) {
 } // namespace
 
 void run_subscribers(dice roll, transcript& log) {
-    constexpr int step_count_max = 100;
+    constexpr int step_count_max = 400;
     scenario options;
     options.socket_capacity = 100'000;
     broker host{options, roll, log};
     auto subscribers = draw_subscribers(host);
     for (auto& reader : subscribers)
         reader.reconnect();
-    for (auto turns = roll.below(12 * subscribers.size()); turns > 0; --turns) {
+    for (auto turns = roll.below(24 * subscribers.size()); turns > 0; --turns) {
         auto& reader = subscribers[roll.below(subscribers.size())];
-        if (reader.has_old_connection() && roll.chance(20))
+        if (reader.has_old_connection() && roll.chance(10))
             reader.end_old_connection();
         else if (roll.chance(3))
             reader.reconnect();
@@ -186,8 +221,10 @@ void run_subscribers(dice roll, transcript& log) {
     for (auto& reader : subscribers)
         for (int step_count = 0; reader.restore(); ++step_count)
             check(step_count < step_count_max, "a replay ends");
-    for (auto& reader : subscribers)
+    for (auto& reader : subscribers) {
         check(reader.gets_messages(), "a subscriber gets messages again");
+        check(reader.reported_count() == 1, "a recovery reports a subscriber once");
+    }
     check(!host.has_self_binding(), "a replay leaves no guard behind");
 }
 

@@ -6,13 +6,14 @@
 #include <vector>
 
 #include <simulation/session.hpp>
+#include <taskwire/detail/recovery/restoration.hpp>
 #include <taskwire/proto/connection.hpp>
-#include <taskwire/proto/topology.hpp>
 
 namespace taskwire::simulation {
 
-/// A client that consumes through a chain of exchanges, and restores that topology one request at a
-/// time. No time passes, so the caller decides what happens between any two requests.
+/// A client that consumes through a chain of exchanges, and executes one action of its
+/// restoration at a time. So the caller decides what happens between any two requests. Time passes
+/// only when the restoration waits.
 class subscriber {
   public:
     /// Declares the exchanges and the queue, binds each to the one before it, and consumes.
@@ -28,6 +29,8 @@ class subscriber {
     bool restore();
     /// Publishes to the first exchange. True if the message reaches this subscriber.
     bool gets_messages();
+    /// How often the last recovery has reported the consumer as restored.
+    std::size_t reported_count() const { return reported_count_; }
 
   private:
     /// Both ends of a connection.
@@ -37,29 +40,30 @@ class subscriber {
         link wire;
         session server;
         proto::connection machine{{}, beginning};
-        std::optional<proto::channel_id> channel; ///< for the next request
     };
     struct answer {
         std::string arguments;
-        std::optional<proto::close_reason> refusal;
+        taskwire::failure fault{};
         bool has_delivery = false;
     };
 
-    void connect();
     answer exchange_frames();
-    answer request(proto::encoded_method method);
-    void declare(const proto::encoded_method& method);
-    void replay(proto::encoded_method step);
-    std::optional<proto::close_reason> consume();
+    proto::channel_id open_channel();
+    answer request(proto::channel_id channel, proto::encoded_method method);
+    void declare(proto::channel_id channel, const proto::encoded_method& method);
+    void execute(const detail::restoration_action::any& action);
+    void count_consumers(const any_client_event& event);
 
     broker& host_;
     std::string first_exchange_;
     std::string routing_key_;
     std::string queue_;
-    proto::topology record_;
+    bool needs_guards_;
+    detail::restoration restoration_;
+    time_point now_ = beginning;
     std::deque<connection> connections_; ///< those still open at the broker, oldest first
     unsigned connection_count_ = 0;
-    bool is_consuming_ = false;
+    std::size_t reported_count_ = 0; ///< of consumers, in the present recovery
 };
 
 /// Cuts the connections of some subscribers, and lets the broker notice that at any step of their

@@ -10,11 +10,14 @@ using namespace std::chrono_literals;
 namespace b = spec::basic;
 
 worker::worker(client& owner, const scenario& options, dice& roll, task_book& book,
-               std::size_t number)
-    : owner_(&owner), options_(&options), roll_(&roll), book_(&book), number_(number) {}
+               std::string_view queue)
+    : owner_(&owner), options_(&options), roll_(&roll), book_(&book), queue_(queue) {
+    if (options.consumer_life_max != duration{0})
+        close_at_ = beginning;
+}
 
 time_point worker::due() const {
-    auto next = channel_.number == 0 ? open_at_ : settle_at_;
+    auto next = std::min(close_at_, channel_.number == 0 ? open_at_ : settle_at_);
     for (const auto& each : jobs_)
         if (!each.worked)
             next = std::min(next, each.ready_at);
@@ -22,13 +25,10 @@ time_point worker::due() const {
 }
 
 void worker::step(time_point now) {
-    if (channel_.number == 0 && open_at_ <= now && !owner_->may_consume(number_)) {
-        open_at_ = now + 50ms;
-    } else if (channel_.number == 0 && open_at_ <= now) {
-        open_at_ = never;
-        rests_ = false;
-        channel_ = owner_->open_channel(purpose::worker_open, number_, now);
-    }
+    if (close_at_ <= now)
+        close(now);
+    if (channel_.number == 0 && open_at_ <= now)
+        open();
     bool worked = settle_at_ <= now;
     for (auto& each : jobs_)
         if (!each.worked && each.ready_at <= now) {
@@ -41,29 +41,6 @@ void worker::step(time_point now) {
                   [&](const job& each) { return each.settled || (each.worked && !owns(each)); });
 }
 
-void worker::on_opened(time_point now) {
-    last_tag_ = last_revoked_ = 0;
-    owner_->request(channel_, b::qos{.prefetch_count = options_->prefetch}, purpose::worker_qos,
-                    number_, now);
-}
-
-void worker::on_qos(time_point now) {
-    consume(now);
-}
-
-void worker::consume(time_point now) {
-    tag_.clear();
-    owner_->request(channel_, b::consume{.queue = "jobs"}, purpose::worker_consume, number_, now);
-}
-
-void worker::on_consuming(std::string_view tag) {
-    check(!consuming_, "a consumer begins once");
-    consuming_ = true;
-    tag_ = tag;
-    first_tag_ = last_tag_ + 1;
-    owner_->record().consumer_began("jobs");
-}
-
 /// The broker has cancelled: the machine hands back the unsettled deliveries, so they are no longer
 /// ours.
 void worker::on_revoked(time_point now) {
@@ -74,19 +51,6 @@ void worker::on_revoked(time_point now) {
             owner_->wire().acks_under_way[channel_.number].push_back({each.number, 1});
         }
     on_cancelled(now);
-}
-
-/// The broker or the worker has cancelled: it consumes again under a new tag.
-void worker::on_cancelled(time_point now) {
-    if (!std::exchange(consuming_, false))
-        return; // ours and the broker's have crossed
-    owner_->record().consumer_ended("jobs");
-    consume(now);
-}
-
-void worker::on_open_failed(time_point now) {
-    channel_ = {};
-    open_at_ = now + 200ms;
 }
 
 void worker::on_delivery(const proto::event::delivery& delivery, time_point now) {
@@ -107,16 +71,6 @@ void worker::on_delivery(const proto::event::delivery& delivery, time_point now)
                      .consumer = first_tag_,
                      .task = task,
                      .ready_at = now + roll_->between(duration{0}, options_->work_max)});
-}
-
-void worker::on_channel_closed(time_point now) {
-    if (std::exchange(consuming_, false))
-        owner_->record().consumer_ended("jobs");
-    channel_ = {};
-    settle_at_ = never;
-    open_at_ = now + 10ms;
-    if (rests_)
-        open_at_ = std::max(open_at_, options_->refusal_of(refusal_kind::consumer).until);
 }
 
 void worker::work(job& each) {
@@ -182,10 +136,10 @@ void worker::settle_worked(time_point now) {
     if (std::any_of(jobs_.begin(), jobs_.end(),
                     [&](const job& each) { return each.worked && !each.settled && owns(each); }))
         settle_at_ = now + 50ms;
-    if (consuming_ && roll_->chance(2)) {
+    if (state_ == state::consuming && roll_->chance(2)) {
         if (owner_->machine().is_open(channel_))
             owner_->wire().acks_under_way[channel_.number].push_back({});
-        owner_->request(channel_, b::cancel{.consumer_tag = tag_}, purpose::worker_cancel, number_,
+        owner_->request(channel_, b::cancel{.consumer_tag = tag_}, purpose::worker_cancel, id_,
                         now);
     }
 }

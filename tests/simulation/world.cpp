@@ -57,7 +57,7 @@ class world {
         }
         if (roll_.chance(30))
             run_subscribers(roll_, log_);
-        return {log_.hash(), events_, now_ - beginning};
+        return {log_.hash(), events_, now_ - beginning, net_.host().rules.result()};
     }
 
     time_point now() const { return now_; }

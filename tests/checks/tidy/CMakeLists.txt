@@ -2,6 +2,7 @@
 set(here ${CMAKE_CURRENT_SOURCE_DIR})
 taskwire_add_test(tidy-style extra COMMAND ${python} ${here}/style_test.py ${PROJECT_SOURCE_DIR})
 taskwire_add_test(tidy-names extra COMMAND ${python} ${here}/names_test.py)
+taskwire_add_test(tidy-layers extra COMMAND ${python} ${here}/layers_test.py)
 taskwire_add_test(tidy-scripts extra COMMAND ${here}/scripts_test.sh ${PROJECT_SOURCE_DIR})
 if(TASKWIRE_BUILD_TOOLS AND CMAKE_UNITY_BUILD) # any other build checks this as it compiles
     taskwire_add_test(tidy-folders extra COMMAND ${python} ${here}/folders_test.py)

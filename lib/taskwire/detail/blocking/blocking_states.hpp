@@ -1,7 +1,7 @@
 #pragma once
 
 #include <taskwire/detail/blocking/blocking_member.hpp>
-#include <taskwire/detail/calls/rpc_core.hpp>
+#include <taskwire/detail/consuming/rpc_core.hpp>
 
 /// The states of the handles that a blocking client opens.
 namespace taskwire::blocking {

@@ -3,7 +3,7 @@
 #include <string>
 #include <string_view>
 
-#include <taskwire/detail/publishing/outgoing.hpp>
+#include <taskwire/detail/session/outgoing.hpp>
 #include <taskwire/detail/task_format/message_builder.hpp>
 #include <taskwire/failure.hpp>
 #include <taskwire/task.hpp>

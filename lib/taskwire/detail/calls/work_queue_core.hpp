@@ -8,9 +8,9 @@
 
 #include <asio/steady_timer.hpp>
 
-#include <taskwire/detail/calls/call_table.hpp>
 #include <taskwire/detail/calls/reply_queues.hpp>
 #include <taskwire/detail/calls/work_queue_topology.hpp>
+#include <taskwire/detail/consuming/call_table.hpp>
 #include <taskwire/detail/recovery/client_core.hpp>
 
 namespace taskwire::detail {

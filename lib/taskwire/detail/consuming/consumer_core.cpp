@@ -1,8 +1,8 @@
 #include <taskwire/detail/consuming/consumer_core.hpp>
 
-#include <taskwire/detail/calls/rpc_core.hpp>
 #include <taskwire/detail/consuming/consumer_opening.hpp>
 #include <taskwire/detail/consuming/handler_pool.hpp>
+#include <taskwire/detail/consuming/rpc_core.hpp>
 #include <taskwire/detail/session/channel_core.hpp>
 #include <taskwire/detail/session/session.hpp>
 #include <taskwire/proto/saturating.hpp>

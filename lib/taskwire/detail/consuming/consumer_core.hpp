@@ -78,8 +78,7 @@ class consumer_core : public std::enable_shared_from_this<consumer_core> {
     /// The callbacks of a client that starts it again after its connection was lost, or after a
     /// late acknowledgement closed its channel.
     struct keeper {
-        std::function<void(const std::string& queue)>
-            on_begun;                     ///< the first basic.consume goes out
+        std::function<void()> on_begun;   ///< the first basic.consume goes out
         std::function<void()> on_unbound; ///< it needs another channel of the same connection
         std::function<void()> on_ended;
         const proto::topology* topology = nullptr;

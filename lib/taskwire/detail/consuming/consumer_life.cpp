@@ -1,7 +1,7 @@
 // The part of consumer_core that carries out the steps of its proto::subscription.
 #include <taskwire/detail/consuming/consumer_core.hpp>
 
-#include <taskwire/detail/calls/rpc_core.hpp>
+#include <taskwire/detail/consuming/rpc_core.hpp>
 #include <taskwire/detail/session/channel_core.hpp>
 #include <taskwire/detail/session/session.hpp>
 
@@ -90,7 +90,7 @@ void consumer_core::consume(operation_id operation, close_callback done) {
     }
     life_.become(state::starting);
     if (!std::exchange(has_begun_, true) && keeper_.on_begun)
-        keeper_.on_begun(what_.queue);
+        keeper_.on_begun();
     if (prefetch_sent_ != what_.options.prefetch_count) { // a refusal also fails what follows
         prefetch_sent_ = what_.options.prefetch_count;
         channel_->request(proto::encode_method(spec::basic::qos{.prefetch_count = prefetch_sent_}),

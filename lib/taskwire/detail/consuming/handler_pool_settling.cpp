@@ -1,7 +1,7 @@
 // The part of handler_pool that replies to deliveries and settles them. A bad message must not
 // affect others: it neither blocks the messages behind it nor closes the channel over and over.
-#include <taskwire/detail/calls/rpc_reply.hpp>
 #include <taskwire/detail/consuming/handler_pool.hpp>
+#include <taskwire/detail/consuming/rpc_reply.hpp>
 
 #include <algorithm>
 

@@ -11,8 +11,8 @@
 
 #include <taskwire/detail/async/completions.hpp>
 #include <taskwire/detail/async/waiters.hpp>
-#include <taskwire/detail/publishing/outgoing.hpp>
 #include <taskwire/detail/session/connection_core.hpp>
+#include <taskwire/detail/session/outgoing.hpp>
 #include <taskwire/proto/growing_pause.hpp>
 #include <taskwire/proto/publish_window.hpp>
 #include <taskwire/publish_outcome.hpp>

@@ -1,9 +1,7 @@
 #include <taskwire/detail/recovery/client_core.hpp>
 
-#include <algorithm>
 #include <random>
 #include <utility>
-#include <variant>
 
 #include <taskwire/detail/session/channel_core.hpp>
 #include <taskwire/detail/session/session.hpp>
@@ -11,13 +9,20 @@
 namespace taskwire::detail {
 namespace {
 
-namespace recovery_event = proto::recovery_event;
-namespace recovery_action = proto::recovery_action;
-
-proto::recovery make_recovery(const client_options& options) {
+restoration make_restoration(const client_options& options) {
     auto policy = options.recovery;
     policy.endpoint_count = options.connect.endpoints.size();
-    return {policy, options.seed ? *options.seed : std::random_device{}()};
+    return {policy, options.connect.protocol.request_timeout,
+            options.seed ? *options.seed : std::random_device{}()};
+}
+
+template <class Members>
+void end_all(Members& members, const failure& fault) {
+    for (auto& [id, each] : std::exchange(members, {})) {
+        if (each.opened)
+            each.opened(fault, nullptr);
+        each.core->end(fault);
+    }
 }
 
 /// Errors that another attempt will not change: a certificate or an option is wrong.
@@ -38,10 +43,12 @@ bool is_verification_failure(std::error_code why) {
 void client_core::abandon() {
     if (has_ended())
         return;
-    state_ = state::ended;
+    restoration_.stop({}, now());
+    while (restoration_.poll()) {
+    } // nothing can be executed any more
     opened_.abandon();
     close_waiters_.abandon();
-    const auto requests = std::exchange(waiting_requests_, {});
+    requests_.abandon();
     const auto publishers = std::exchange(publishers_, {});
     const auto consumers = std::exchange(consumers_, {});
     for (const auto& [id, each] : publishers)
@@ -56,33 +63,29 @@ client_core::client_core(std::shared_ptr<completion_queue> queue, client_options
       options_(std::move(options)),
       host_(host),
       secret_(options_.connect.protocol.credentials.password),
-      recovery_(make_recovery(options_)),
+      restoration_(make_restoration(options_)),
       timer_(queue_->get_strand()),
-      request_timer_(queue_->get_strand()),
-      replay_timer_(queue_->get_strand()) {
+      requests_(*this) {
     queue_->records().configure(options_.connect);
 }
 
 void client_core::start(operation_id operation, close_callback opened) {
     opened_.add(operation, std::move(opened));
-    lost_at_ = now();
-    if (options_.connect.endpoints.empty()) {
-        const std::error_code code = make_error_code(asio::error::invalid_argument);
-        const close_reason why{code, "no endpoint is given", false, {}};
-        return on_action(recovery_action::give_up{why});
-    }
-    drive(recovery_event::start{});
+    if (options_.connect.endpoints.empty())
+        return stop(
+            {make_error_code(asio::error::invalid_argument), "no endpoint is given", false, {}});
+    restoration_.start(now());
+    execute_actions();
 }
 
-void client_core::drive(const proto::any_recovery_event& event) {
-    const auto action = recovery_.next(event, now());
-    std::visit([this](const auto& each) { on_action(each); }, action);
+void client_core::stop(close_reason reason) {
+    restoration_.stop(std::move(reason), now());
+    execute_actions();
 }
 
-void client_core::on_action(const recovery_action::connect& action) {
-    endpoint_ = action.endpoint;
+void client_core::execute(const restoration_action::connect& /*action*/) {
     auto options = options_.connect;
-    options.endpoints = {options_.connect.endpoints[action.endpoint]};
+    options.endpoints = {options_.connect.endpoints[restoration_.endpoint()]};
     options.protocol.credentials.password = secret_.begin_login();
     options.tls = certificate_.begin_login(options.tls);
     session_ = std::make_shared<session>(queue_, std::move(options), host_);
@@ -92,8 +95,7 @@ void client_core::on_action(const recovery_action::connect& action) {
     });
 }
 
-void client_core::note_fault(failure fault) {
-    last_fault_ = std::move(fault);
+void client_core::notify_outage() {
     if (on_outage_)
         queue_->push(on_outage_);
 }
@@ -101,154 +103,52 @@ void client_core::note_fault(failure fault) {
 void client_core::on_attempted(const failure& result) {
     if (certificate_.end_login(result) && !has_ended()) {
         log(*queue_, log_level::warning, "trying the previous client certificate");
-        return on_action(recovery_action::connect{endpoint_});
+        return execute(restoration_action::connect{});
     }
-    const failure what = certificate_.outcome();
-    if (!what || what.code == errc::login_refused)
-        secret_.end_login(!what);
-    if (what) {
+    const failure fault = certificate_.outcome();
+    if (!fault || fault.code == errc::login_refused)
+        secret_.end_login(!fault);
+    if (fault) {
         if (!has_ended()) // else we have ended the attempt
-            note_fault(what);
-        return drive(
-            recovery_event::connect_failed{reason_of(what), is_verification_failure(what.code)});
+            notify_outage();
+        restoration_.on_connect_failed(fault, is_verification_failure(fault.code), now());
+        return execute_actions();
     }
-    session_->wait_closed(0, [self = running(), of = session_](const failure& ended) {
-        if (self->session_ == of)
-            self->on_lost(ended);
+    session_->wait_closed(0, [self = running(), opened = session_](const failure& end) {
+        if (self->session_ != opened)
+            return;
+        self->requests_.forget_channels();
+        self->notify_outage();
+        self->restoration_.on_lost(reason_of(end), now());
+        self->execute_actions();
     });
-    drive(recovery_event::opened{});
-}
-
-void client_core::on_lost(const failure& what) {
-    ++loss_count_;
-    spare_ = nullptr;
-    getters_.clear();
-    restoring_ = 0;
-    auto why = reason_of(what);
-    if (!why.code && !has_ended()) // we did not close it
-        why.code = errc::connection_closed;
-    note_fault({why.code, std::make_shared<const close_reason>(why)});
-    timer_.cancel(); // there is nothing to complete any more
-    const bool was_established = recovery_.is_established();
-    cancel_replay_timer();
-    silent_.reset(was_established);
-    if (!was_established && !has_ended())
-        note_interrupted_replay(why);
-    const auto action =
-        recovery_.next(recovery_event::lost{why, std::exchange(cause_is_left_out_, false)}, now());
-    if (was_established && !std::holds_alternative<recovery_action::give_up>(action)) {
-        lost_at_ = now();
-        tell(client_event::lost{std::move(why)});
-    }
-    std::visit([this](const auto& each) { on_action(each); }, action);
-}
-
-void client_core::on_action(const recovery_action::wait& action) {
-    const auto pause = std::max(action.until - now(), duration::zero());
-    tell(client_event::waiting{reason_of(last_fault_),
-                               std::chrono::duration_cast<std::chrono::milliseconds>(pause)});
-    wake_at(action.until);
-}
-
-void client_core::wake_at(time_point when) {
-    timer_.expires_at(when);
-    timer_.async_wait([self = running()](std::error_code stopped) {
-        if (!stopped)
-            self->drive(recovery_event::timer{});
-    });
-}
-
-/// Replaces the last action, even if its time has already come.
-void client_core::set_replay_timer(duration delay, std::function<void()> action) {
-    replay_timer_.expires_after(delay);
-    replay_timer_.async_wait([self = running(), epoch = ++replay_timer_epoch_,
-                              action = std::move(action)](std::error_code) {
-        if (epoch == self->replay_timer_epoch_ && self->is_connected())
-            action();
-    });
-}
-
-void client_core::cancel_replay_timer() {
-    ++replay_timer_epoch_;
-    replay_timer_.cancel();
-}
-
-void client_core::on_action(const recovery_action::replay& action) {
-    replay_ = action;
-    if (!action.only_refused)
-        report_ = {};
-    restore_topology();
-}
-
-void client_core::on_action(const recovery_action::done& action) {
-    last_fault_ = {};
-    interrupted_replay_count_ = 0;
-    if (action.retry_at != never)
-        wake_at(action.retry_at);
-    const bool was_open = std::exchange(state_, state::open) == state::open;
-    if (!replay_.only_refused)
-        tell_recovered(was_open);
-    else if (action.retry_at == never)
-        tell(client_event::completed{report_.restored, report_.consumers,
-                                     std::move(report_.failures), std::move(report_.renamed)});
-    opened_.complete_all({});
-    send_waiting_requests();
-}
-
-/// From then on the report is about what is refused for now.
-void client_core::tell_recovered(bool was_open) {
-    auto report = std::exchange(report_, {});
-    if (!was_open)
-        return;
-    report.failures.insert(report.failures.end(), fatal_.begin(), fatal_.end());
-    fatal_.clear();
-    report.outage = std::chrono::duration_cast<std::chrono::milliseconds>(now() - lost_at_);
-    report.endpoint = to_string(options_.connect.endpoints[endpoint_]);
-    ++queue_->records().counted.reconnects;
-    tell(std::move(report));
+    restoration_.on_opened(session_->machine(), session_->facts().has_auto_delete_race, now());
+    execute_actions();
 }
 
 /// The client ends: it was closed, or recovery has given up.
-void client_core::on_action(const recovery_action::give_up& action) {
-    const auto self = shared_from_this(); // a completion may drop the last handle
-    state_ = state::ended;
+void client_core::execute(const restoration_action::give_up& action) {
     reason_ = std::make_shared<const close_reason>(action.reason);
     why_ended_.set({{}, reason_});
     if (reason_->code)
         log(*queue_, log_level::error, "given up: " + describe(*reason_));
-    timer_.cancel();
-    cancel_replay_timer();
-    const failure why{reason_->code ? reason_->code : make_error_code(errc::connection_closed),
-                      reason_};
+    const failure fault{reason_->code ? reason_->code : make_error_code(errc::connection_closed),
+                        reason_};
     if (closing_ && !close_delays_.empty() && reason_->code && !unfinished_)
-        unfinished_ = why;
-    spare_ = nullptr;
-    getters_.clear();
+        unfinished_ = fault;
+    requests_.forget_channels();
     if (session_)
         session_->close(0, {});
-    fail_waiting_requests(never, why);
-    end_all(publishers_, why);
-    end_all(consumers_, why);
-    opened_.complete_all(why);
+    requests_.fail_waiting(never, fault);
+    end_all(publishers_, fault);
+    end_all(consumers_, fault);
+    opened_.complete_all(fault);
     if (session_)
-        session_->wait_closed(
-            0, [self](const failure&) { self->close_waiters_.complete_all({{}, self->reason_}); });
+        session_->wait_closed(0, [self = shared_from_this()](const failure&) {
+            self->close_waiters_.complete_all({{}, self->reason_});
+        });
     else
         close_waiters_.complete_all({{}, reason_});
-}
-
-template <class Members>
-void client_core::end_all(Members& members, const failure& why) {
-    for (auto& [id, each] : std::exchange(members, {})) {
-        if (each.opened)
-            each.opened(why, nullptr);
-        each.core->end(why);
-    }
-}
-
-bool client_core::is_connected() const {
-    return !has_ended() && session_ && !session_->has_ended() &&
-           (recovery_.is_established() || recovery_.state() == proto::recovery_state::replaying);
 }
 
 bool client_core::is_blocked() const {
@@ -259,10 +159,58 @@ bool client_core::is_blocked() const {
 failure client_core::not_connected() const {
     if (has_ended())
         return {errc::connection_closed, reason_};
-    return last_fault_ ? last_fault_ : failure{errc::connection_lost};
+    return last_fault() ? last_fault() : failure{errc::connection_lost};
 }
 
 // --- operations
+
+void client_core::open_channel(operation_id operation, channel_callback done) {
+    if (!is_connected())
+        return done(not_connected(), nullptr);
+    requests_.make_room();
+    session_->open_channel(operation, std::move(done));
+}
+
+void client_core::open_publisher(const publisher_options& options, operation_id operation,
+                                 publisher_callback done) {
+    if (has_ended())
+        return done(not_connected(), nullptr);
+    auto core = std::make_shared<publisher_core>(*queue_, options);
+    const member_id id = restoration_.add_publisher();
+    core->keep({.on_unbound = [this, id] { on_unbound(id); },
+                .on_ended =
+                    [this, id] {
+                        restoration_.on_ended(id);
+                        publishers_.erase(id);
+                    }});
+    publishers_.emplace(id, member<publisher_core>{std::move(core), operation, std::move(done)});
+    execute_actions();
+}
+
+void client_core::open_consumer(consumer_request what, operation_id operation,
+                                consumer_callback done) {
+    if (has_ended())
+        return done(not_connected(), nullptr);
+    what.queue = restoration_.topology().present_name(what.queue);
+    auto core = std::make_shared<consumer_core>(*queue_, std::move(what));
+    const member_id id = restoration_.add_consumer(core->queue_name());
+    core->keep({.on_begun = [this, id] { restoration_.on_begun(id); },
+                .on_unbound = [this, id] { on_unbound(id); },
+                .on_ended =
+                    [this, id] {
+                        restoration_.on_ended(id);
+                        consumers_.erase(id);
+                    },
+                .topology = &restoration_.topology(),
+                .retry_refused_for = options_.recovery.retry_refused_for});
+    consumers_.emplace(id, member<consumer_core>{std::move(core), operation, std::move(done)});
+    execute_actions();
+}
+
+void client_core::on_unbound(member_id id) {
+    restoration_.on_unbound(id);
+    execute_actions();
+}
 
 void client_core::server_properties(callback<const failure&, table> done) {
     if (!is_connected())
@@ -300,7 +248,8 @@ void client_core::update_secret(proto::encoded_method method, operation_id opera
 }
 
 void client_core::retry_now() {
-    drive(recovery_event::retry_now{});
+    restoration_.retry_now(now());
+    execute_actions();
 }
 
 void client_core::close(operation_id operation, close_callback done) {
@@ -314,7 +263,7 @@ void client_core::close(operation_id operation, close_callback done) {
     closing_ = operation;
     closing_waiters_.complete_all({});
     if (close_delays_.empty())
-        drive(recovery_event::stop{});
+        stop();
 }
 
 failure client_core::close_failure() const {
@@ -340,7 +289,7 @@ void client_core::allow_close(operation_id operation, const failure& unfinished)
     if (closing_ && !unfinished_)
         unfinished_ = unfinished;
     if (closing_ && close_delays_.empty())
-        drive(recovery_event::stop{});
+        stop();
 }
 
 void client_core::wait_closed(operation_id operation, close_callback done) {
@@ -363,10 +312,10 @@ void client_core::cancel(operation_id operation) {
         return close(0, {});
     if (close_waiters_.cancel(operation)) {
         if (closing_ == operation) // it no longer waits for `allow_close`
-            drive(recovery_event::stop{});
+            stop();
         return;
     }
-    if (cancel_waiting_request(operation))
+    if (requests_.cancel_waiting(operation))
         return;
     const auto cancel_opening = [&](auto& members) {
         for (auto& [id, each] : members)

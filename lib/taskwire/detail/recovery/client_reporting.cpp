@@ -51,46 +51,26 @@ void client_core::print_if_unobserved(std::string_view line) const {
         print_to_stderr(line);
 }
 
-/// A replay that always ends its connection gives nothing up, but never finishes either.
-void client_core::note_interrupted_replay(const close_reason& reason) {
-    constexpr unsigned reported_count = 5;
-    if (++interrupted_replay_count_ == reported_count)
-        print_if_unobserved("recovery keeps losing its connection: " + describe(reason));
+void client_core::execute(const restoration_action::warn_of_interruptions& action) {
+    print_if_unobserved("recovery keeps losing its connection: " + describe(action.reason));
 }
 
-void client_core::warn_if_ineffective(method_id method) {
-    const auto warn_once = [this](bool& has_warned, std::string_view warning) {
-        if (std::exchange(has_warned, true))
-            return;
-        log(*queue_, log_level::warning, warning);
-        print_if_unobserved(warning);
-    };
-    if (method == spec::basic::qos::id)
-        warn_once(
-            has_warned_of_qos_,
-            "basic.qos through client.request has no effect, because each consumer has its own "
-            "channel; set consumer_options::prefetch_count instead");
-    if (method == spec::tx::select::id || method == spec::tx::commit::id)
-        warn_once(has_warned_of_transactions_,
-                  "a transaction through client.request has no effect on publishers and consumers, "
-                  "which have their own channels; use confirms, or channel.request");
-}
-
-/// A warning when the broker refuses the guard, and an error when it fails on that exchange.
-void client_core::warn_if_unguarded(log_level level) {
-    const auto exchange = topology_.unguarded_exchange();
-    if (exchange.empty())
-        return;
-    const auto text = "without write permission on the auto-delete exchange '" + exchange +
+void client_core::execute(const restoration_action::warn_of_unguarded& action) {
+    const auto text = "without write permission on the auto-delete exchange '" + action.exchange +
                       "', RabbitMQ can corrupt it during a reconnect; grant that permission, or "
                       "use an exchange that is not auto-delete";
-    log(*queue_, level, text);
-    if (level == log_level::error && !std::exchange(has_printed_unguarded_, true))
+    log(*queue_, action.has_failed ? log_level::error : log_level::warning, text);
+    if (action.has_failed && !std::exchange(has_printed_unguarded_, true))
         print_if_unobserved(text);
 }
 
 /// Queued with the completions: deliveries of the lost connection may still be among them.
-void client_core::tell(any_client_event event) {
+void client_core::execute(restoration_action::report& action) {
+    any_client_event& event = action.event;
+    if (auto* recovered = std::get_if<client_event::recovered>(&event)) {
+        recovered->endpoint = to_string(options_.connect.endpoints[restoration_.endpoint()]);
+        ++queue_->records().counted.reconnects;
+    }
     std::visit(
         [this](const auto& each) {
             log_event(*queue_, each);
@@ -113,9 +93,9 @@ time_point client_core::last_traffic_at() const {
 
 void client_core::queue_name(std::string_view declared,
                              callback<const failure&, std::string> done) const {
-    if (!is_connected() || !recovery_.is_established())
+    if (!is_connected() || !restoration_.recovery().is_established())
         return done(not_connected(), {});
-    done({}, topology_.present_name(declared));
+    done({}, restoration_.topology().present_name(declared));
 }
 
 } // namespace taskwire::detail

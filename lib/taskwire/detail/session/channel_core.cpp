@@ -1,7 +1,7 @@
 #include <taskwire/detail/session/channel_core.hpp>
 
-#include <taskwire/detail/calls/rpc_core.hpp>
 #include <taskwire/detail/consuming/consumer_core.hpp>
+#include <taskwire/detail/consuming/rpc_core.hpp>
 #include <taskwire/detail/publishing/publisher_core.hpp>
 #include <taskwire/detail/session/session.hpp>
 #include <taskwire/proto/find_consumer.hpp>

@@ -8,7 +8,7 @@
 #include <taskwire/detail/async/completions.hpp>
 #include <taskwire/detail/async/final_reason.hpp>
 #include <taskwire/detail/async/waiters.hpp>
-#include <taskwire/detail/publishing/outgoing.hpp>
+#include <taskwire/detail/session/outgoing.hpp>
 #include <taskwire/settle_result.hpp>
 
 namespace taskwire::detail {

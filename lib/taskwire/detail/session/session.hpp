@@ -10,8 +10,8 @@
 
 #include <taskwire/detail/async/loops.hpp>
 #include <taskwire/detail/async/waiters.hpp>
-#include <taskwire/detail/publishing/outgoing.hpp>
 #include <taskwire/detail/session/connection_core.hpp>
+#include <taskwire/detail/session/outgoing.hpp>
 #include <taskwire/detail/transport/stream.hpp>
 #include <taskwire/proto/connection.hpp>
 
@@ -115,6 +115,8 @@ class session final : public connection_core, public std::enable_shared_from_thi
     /// While anybody holds the input up, nothing is read, and the peer is not late.
     void hold_input_up(bool on);
 
+    /// Null if that channel has closed.
+    channel_core* find(proto::channel_id where) const;
     counters read_counters() const;
     time_point last_traffic_at() const { return moved_at_; }
     const proto::connection& machine() const { return machine_; }
@@ -242,7 +244,6 @@ class session final : public connection_core, public std::enable_shared_from_thi
     void on_event(const proto::event::channel_closed&);
     void on_event(const proto::event::closed&);
     void hand_back_got(const proto::event::reply& reply);
-    channel_core* find(proto::channel_id where) const;
 
     connect_options options_;
     const callback_host* host_; ///< null: callbacks run on the strand

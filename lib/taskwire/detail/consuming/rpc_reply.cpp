@@ -1,4 +1,4 @@
-#include <taskwire/detail/calls/rpc_reply.hpp>
+#include <taskwire/detail/consuming/rpc_reply.hpp>
 
 namespace taskwire::detail {
 

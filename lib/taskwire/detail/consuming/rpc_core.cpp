@@ -1,4 +1,4 @@
-#include <taskwire/detail/calls/rpc_core.hpp>
+#include <taskwire/detail/consuming/rpc_core.hpp>
 
 #include <algorithm>
 #include <limits>

@@ -2,9 +2,9 @@
 
 #include <memory>
 
-#include <taskwire/detail/calls/call_table.hpp>
+#include <taskwire/detail/consuming/call_table.hpp>
 #include <taskwire/detail/consuming/consumer_core.hpp>
-#include <taskwire/detail/publishing/outgoing.hpp>
+#include <taskwire/detail/session/outgoing.hpp>
 #include <taskwire/rpc_options.hpp>
 
 namespace taskwire::detail {

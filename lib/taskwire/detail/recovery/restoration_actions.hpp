@@ -1,0 +1,106 @@
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <variant>
+
+#include <taskwire/client_options.hpp>
+#include <taskwire/proto/encoded_method.hpp>
+
+namespace taskwire::detail {
+
+/// Identifies a publisher or a consumer of a client. Ids ascend from 1.
+using member_id = std::uint64_t;
+
+/// What `restoration` asks of its owner. A comment names the event that answers the action.
+namespace restoration_action {
+
+/// `on_opened` or `on_connect_failed`
+struct connect {};
+/// Closes the connection. `on_lost`
+struct disconnect {};
+struct close_channel {
+    proto::channel_id channel;
+};
+
+/// `on_step_channel`
+struct open_step_channel {};
+/// `on_step_answer`
+struct send_step {
+    proto::channel_id channel;
+    proto::encoded_method method;
+    /// Send this queue.declare with no-wait, and then a basic.qos, whose reply is the answer.
+    bool is_no_wait = false;
+};
+/// Opens a channel, to see whether the broker still does that. `on_probe`
+struct open_probe {
+    std::uint64_t number = 0;
+};
+
+/// Opens a channel in confirm mode. `on_publisher_channel`
+struct open_publisher {
+    member_id id = 0;
+};
+struct start_publisher {
+    member_id id = 0;
+    proto::channel_id channel;
+};
+
+/// `on_consumer_channel`
+struct open_consumer {
+    member_id id = 0;
+};
+/// `on_consumer_answer`
+struct start_consumer {
+    member_id id = 0;
+    proto::channel_id channel;
+    bool is_new = false; ///< the program has just opened it
+    /// Send a passive queue.declare first, which takes the wait for a silent queue. A basic.consume
+    /// that succeeded after its timeout would receive messages on a closing channel.
+    bool awaits_queue = false;
+};
+struct confirm_consumer {
+    member_id id = 0;
+};
+/// A consumer that has asked for another channel is refused. Its options decide whether it ends.
+struct refuse_consumer {
+    member_id id = 0;
+    failure fault;
+};
+struct rename_queue {
+    member_id id = 0; ///< of a consumer
+    std::string name;
+};
+struct end_member {
+    member_id id = 0;
+    failure fault;
+};
+
+/// The owner adds the `endpoint` of `recovered`.
+struct report {
+    any_client_event event;
+};
+/// The user may not bind the guard of an auto-delete exchange.
+struct warn_of_unguarded {
+    std::string exchange;
+    bool has_failed = false; ///< the broker has failed on that exchange
+};
+/// Replays keep losing their connections. They give nothing up, but never finish either.
+struct warn_of_interruptions {
+    close_reason reason;
+};
+/// A pass has ended, and the connection can be used.
+struct ready {};
+/// The last action, which ends all members. A reason without a code means that `stop` was called.
+struct give_up {
+    close_reason reason;
+};
+
+using any = std::variant<connect, disconnect, close_channel, open_step_channel, send_step,
+                         open_probe, open_publisher, start_publisher, open_consumer, start_consumer,
+                         confirm_consumer, refuse_consumer, rename_queue, end_member, report,
+                         warn_of_unguarded, warn_of_interruptions, ready, give_up>;
+
+} // namespace restoration_action
+} // namespace taskwire::detail

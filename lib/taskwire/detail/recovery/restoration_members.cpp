@@ -1,0 +1,311 @@
+// The part of restoration that gives publishers and consumers their channels.
+#include <taskwire/detail/recovery/restoration.hpp>
+
+#include <utility>
+
+#include <taskwire/proto/connection.hpp>
+
+namespace taskwire::detail {
+namespace {
+
+client_event::recovered::failure consume_failure(const std::string& queue, close_reason reason) {
+    return {"basic.consume " + queue, std::move(reason)};
+}
+
+failure silence_failure(const std::string& queue) {
+    return failure_with(errc::request_timed_out,
+                        "the node of queue '" + queue +
+                            "' may be down; raise recovery.retry_refused_for to wait longer");
+}
+
+} // namespace
+
+// --- members come and go
+
+/// If not, a member waits until the first pass has restored the topology.
+bool restoration::takes_members() const {
+    return is_connected() && (phase_ != phase::topology || recovery_.is_established());
+}
+
+member_id restoration::add_publisher() {
+    publishers_[++last_member_] = {};
+    on_unbound(last_member_);
+    return last_member_;
+}
+
+member_id restoration::add_consumer(std::string queue) {
+    consumers_.add(++last_member_, std::move(queue));
+    on_unbound(last_member_);
+    return last_member_;
+}
+
+void restoration::on_unbound(member_id id) {
+    if (!takes_members())
+        return;
+    if (auto* entry = consumers_.find(id))
+        open_consumer(*entry, state::joining);
+    else
+        push(restoration_action::open_publisher{id});
+}
+
+void restoration::on_begun(member_id id) {
+    if (auto* entry = consumers_.find(id); entry != nullptr && !entry->is_closed) {
+        entry->has_begun = true;
+        topology_.consumer_began(entry->queue);
+    }
+}
+
+void restoration::on_ended(member_id id) {
+    publishers_.erase(id);
+    auto* entry = consumers_.find(id);
+    if (entry == nullptr)
+        return;
+    if (std::exchange(entry->has_begun, false))
+        topology_.consumer_ended(entry->queue);
+    entry->is_closed = true;
+    const state last = entry->state;
+    const bool awaits_answer = last == state::starting || last == state::watched ||
+                               last == state::overdue || last == state::joining;
+    if (!awaits_answer && last != state::put_off) // `completed` follows what was put off
+        consumers_.erase(*entry);
+}
+
+// --- the pass
+
+void restoration::restore_members(time_point now) {
+    phase_ = phase::members;
+    if (!pass_.only_refused) {
+        for (const auto& [id, entry] : publishers_) {
+            awaited_publishers_.insert(id);
+            push(restoration_action::open_publisher{id});
+        }
+    }
+    consumers_.for_each([&](consumer& entry) {
+        if (pass_.only_refused && entry.state != state::put_off)
+            return;
+        if (entry.is_closed)
+            consumers_.erase(entry);
+        else if (entry.state == state::away)
+            put_off(entry, entry.away_reason);
+        else if (topology_.is_put_off(entry.queue) || is_channel_blocked(entry, now))
+            consumers_.set(entry, state::put_off);
+        else
+            consumers_.set(entry, state::due);
+    });
+    start_due_consumers();
+    end_pass_if_restored(now);
+}
+
+void restoration::restore_orphans(time_point now) {
+    phase_ = phase::members;
+    consumers_.for_each([this](consumer& entry) {
+        if (entry.state == state::orphaned)
+            consumers_.set(entry, topology_.is_put_off(entry.queue) ? state::put_off : state::due);
+    });
+    start_due_consumers();
+    end_pass_if_restored(now);
+}
+
+void restoration::start_due_consumers() {
+    if (!consumers_.has(state::due))
+        return;
+    consumers_.for_each([this](consumer& entry) {
+        const bool must_wait = pass_.one_by_one && consumers_.has(state::starting, state::watched);
+        if (entry.state == state::due && !must_wait)
+            open_consumer(entry, state::starting);
+    });
+}
+
+void restoration::open_consumer(consumer& entry, state next) {
+    consumers_.set(entry, next);
+    push(restoration_action::open_consumer{entry.id});
+}
+
+void restoration::end_pass_if_restored(time_point now) {
+    if (!awaited_publishers_.empty() || consumers_.has(state::starting, state::watched))
+        return;
+    if (!consumers_.has(state::orphaned) && !topology_.next_step())
+        return end_pass(now);
+    phase_ = phase::repair;
+    send_step({}, now);
+}
+
+// --- answers
+
+void restoration::on_publisher_channel(member_id id, proto::channel_id channel,
+                                       const failure& fault, time_point now) {
+    if (!is_connected() || leaves_connection(fault, responder::connection))
+        return;
+    const bool was_awaited = awaited_publishers_.erase(id) != 0;
+    if (!publishers_.contains(id)) {
+        release(channel);
+    } else if (fault) {
+        publishers_.erase(id);
+        push(restoration_action::end_member{id, fault});
+    } else {
+        const bool is_new = std::exchange(publishers_[id].is_new, false);
+        report_.publishers += was_awaited || (is_new && is_restoring_members()) ? 1U : 0U;
+        push(restoration_action::start_publisher{id, channel});
+    }
+    if (was_awaited)
+        end_pass_if_restored(now);
+}
+
+void restoration::on_consumer_channel(member_id id, proto::channel_id channel, const failure& fault,
+                                      time_point now) {
+    auto* entry = consumers_.find(id);
+    if (entry == nullptr || !is_connected() || leaves_connection(fault, responder::connection))
+        return;
+    if (fault || entry->is_closed)
+        return on_consumer_answer(id, channel, fault, false, now);
+    restoration_action::start_consumer start{id, channel};
+    const auto declaration = topology_.declaration_of(entry->queue);
+    if (entry->state == state::joining) {
+        start.is_new = entry->is_new;
+    } else if (may_be_silent(declaration)) {
+        start.awaits_queue = declaration && silence_ != silence::none;
+        entry->watched_channel = channel;
+        consumers_.set(*entry, state::watched);
+        // Consumers that start one by one must not add up their waits.
+        const bool is_hurried = pass_.one_by_one && consumers_.has(state::overdue);
+        set_wait(wait::consumers, now + (is_hurried ? answer_time / 10 : answer_time));
+    }
+    push(start);
+}
+
+/// The pass goes on if the broker still opens a channel, or has opened all that there are.
+void restoration::on_probe(std::uint64_t number, proto::channel_id channel, const failure& fault,
+                           time_point now) {
+    release(channel);
+    if (wait_ != wait::probe || number != probe_count_ || !consumers_.has(state::watched) ||
+        (fault && fault.code != errc::channels_exhausted))
+        return;
+    consumers_.for_each([this](consumer& entry) {
+        if (entry.state == state::watched)
+            consumers_.set(entry, state::overdue);
+    });
+    start_due_consumers();
+    end_pass_if_restored(now);
+}
+
+void restoration::on_consumer_answer(member_id id, proto::channel_id channel, const failure& fault,
+                                     bool was_no_stream, time_point now) {
+    auto* entry = consumers_.find(id);
+    if (entry != nullptr && fault.is_cause)
+        return on_fatal_answer(*entry, fault);
+    if (entry == nullptr || !is_connected() ||
+        (entry->state != state::overdue && leaves_connection(fault, responder::queue)))
+        return;
+    if (fault || entry->is_closed)
+        release(channel);
+
+    if (entry->state == state::overdue) {
+        on_overdue_answer(*entry, fault, was_no_stream, now);
+        if (!consumers_.has(state::overdue))
+            retry_now(now);
+    } else if (entry->state != state::joining) {
+        on_restored_answer(*entry, fault, was_no_stream);
+        start_due_consumers();
+        end_pass_if_restored(now);
+    } else if (entry->is_closed) {
+        consumers_.erase(*entry);
+    } else if (was_no_stream) {
+        open_consumer(*entry, state::joining);
+    } else if (fault && !entry->is_new) {
+        consumers_.set(*entry, state::running);
+        push(restoration_action::refuse_consumer{id, fault});
+    } else {
+        conclude(*entry, fault, entry->is_new && is_restoring_members());
+    }
+}
+
+/// What the broker refuses for a while costs no consumer that was there before. Nor does a recorded
+/// queue that the broker has deleted during the pass.
+void restoration::on_restored_answer(consumer& entry, const failure& fault, bool was_no_stream) {
+    const close_reason reason = reason_of(fault);
+    if (entry.is_closed)
+        consumers_.erase(entry);
+    else if (was_no_stream)
+        open_consumer(entry, state::starting);
+    else if (topology_.consumer_refused(entry.queue, reason))
+        consumers_.set(entry, state::orphaned);
+    else if (!pass_.is_last && fault.reason && proto::may_pass_when_restoring(reason))
+        put_off(entry, reason);
+    else
+        conclude(entry, fault, true);
+}
+
+/// The next pass handles a refusal that may pass, and declares a missing queue.
+void restoration::on_overdue_answer(consumer& entry, const failure& fault, bool was_no_stream,
+                                    time_point now) {
+    const close_reason reason = reason_of(fault);
+    const bool may_pass =
+        proto::may_pass_when_restoring(reason) || fault.code == reply_code::not_found;
+    if (entry.is_closed)
+        consumers_.erase(entry);
+    else if (was_no_stream || (may_pass && may_wait_for_silent_queue(now)))
+        put_off(entry, reason);
+    else if (fault.code == errc::request_timed_out)
+        conclude(entry, silence_failure(entry.queue), true);
+    else
+        conclude(entry, fault, true);
+}
+
+/// The broker has closed the connection for this consumer. It does not start on the next one, or
+/// starts late if its queue is only away. A consumer that was there before has one such end; one
+/// that a program opens anew each time counts as a failed attempt.
+void restoration::on_fatal_answer(consumer& entry, const failure& fault) {
+    if (entry.is_closed)
+        return;
+    if (!entry.is_new && !pass_.is_last && proto::is_away_answer(reason_of(fault))) {
+        entry.away_reason = reason_of(fault);
+        return consumers_.set(entry, state::away);
+    }
+    is_cause_left_out_ = !entry.is_new;
+    fatal_consumers_.push_back(consume_failure(entry.queue, reason_of(fault)));
+    conclude(entry, fault, false);
+}
+
+void restoration::put_off(consumer& entry, const close_reason& reason) {
+    consumers_.set(entry, state::put_off);
+    report_refusal(entry, reason);
+}
+
+/// Only `recovered` lists these.
+void restoration::report_refusal(const consumer& entry, const close_reason& reason) {
+    if (!entry.is_closed && !recovery_.is_established())
+        report_.refused_for_now.push_back(consume_failure(entry.queue, reason));
+}
+
+/// The consumer runs, or ends with `fault`.
+void restoration::conclude(consumer& entry, const failure& fault, bool is_reported) {
+    consumers_.set(entry, state::running);
+    if (fault) {
+        if (is_reported)
+            report_.failures.push_back(consume_failure(entry.queue, reason_of(fault)));
+        push(restoration_action::end_member{entry.id, fault});
+        return on_ended(entry.id);
+    }
+    if (is_reported) {
+        ++report_.consumers;
+        topology_.consumer_restored(entry.queue);
+    }
+    entry.is_new = false;
+    push(restoration_action::confirm_consumer{entry.id});
+}
+
+/// A silent queue gets twice the time of one that refuses: its node has crashed, and the machine
+/// may have to reboot.
+bool restoration::may_wait_for_silent_queue(time_point now) const {
+    return !pass_.is_last ||
+           std::chrono::floor<std::chrono::milliseconds>(now - lost_at_) / 2 < retry_refused_for_;
+}
+
+/// A channel whose request has timed out keeps its number until the broker answers. Its consumer
+/// waits for that, or it would use up the channels of others.
+bool restoration::is_channel_blocked(const consumer& entry, time_point now) const {
+    return may_wait_for_silent_queue(now) &&
+           connection_->reason_of(entry.watched_channel).code == errc::request_timed_out;
+}
+
+} // namespace taskwire::detail
