@@ -61,7 +61,7 @@ taskwire_add_folder(common/input
     USES taskwire_tools_cli)
 
 taskwire_add_folder(queues/broker
-    SOURCES advice.cpp broker_version.cpp connection_pool.cpp connection_watch.cpp
+    SOURCES advice.cpp broker_facts.cpp connection_pool.cpp connection_watch.cpp
         control_channel.cpp credential_store.cpp errors.cpp file_name.cpp high_priority_retries.cpp
         parallel_requests.cpp pause_marker.cpp policy.cpp queue_traits.cpp queues.cpp
         related_queues.cpp retry_delays.cpp side_channel.cpp work_queue_name.cpp

@@ -26,9 +26,9 @@ asio::awaitable<bool> has_schedule_queue(control_channel& control,
     try {
         const side_channel channel(control);
         co_await read_queue_counts(channel, name);
-        const broker_version version = co_await control.version();
+        const broker_facts facts = co_await control.facts();
         const std::string difference =
-            co_await declare_schedule_queue(control, status.queue, version);
+            co_await declare_schedule_queue(control, status.queue, facts);
         const bool is_ours = difference.empty();
         co_return is_ours;
     } catch (const error& fault) {

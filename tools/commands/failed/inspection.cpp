@@ -101,8 +101,8 @@ asio::awaitable<void> inspection::inspect() {
     client_ = co_await session_.pool().open_main();
     co_await correct_names();
     owners_ = {options_.queue, options_.changes_all() ? browse::queue_reader::held_count_max : 0};
-    const table server = co_await client_.server_properties();
-    const browse::pass_end end = co_await pass_.run(client_, make_plan(version_of(server)));
+    const broker_facts facts = co_await broker_facts_of(client_);
+    const browse::pass_end end = co_await pass_.run(client_, make_plan(facts));
     if (end == browse::pass_end::no_such_queue)
         co_await explain_missing_queue();
     if (end == browse::pass_end::alarm)
@@ -143,12 +143,12 @@ asio::awaitable<void> inspection::correct_names() {
 }
 
 /// `rm` goes on during an alarm, because it may be what ends the alarm.
-browse::pass_plan inspection::make_plan(const broker_version& version) {
+browse::pass_plan inspection::make_plan(const broker_facts& facts) {
     using browse::alarm_rule;
     return {.queue = options_.failed_queue,
             .keeping = {.copy = browse::copy_to_keep,
                         .prefers_requeue = is_altered_by_copying,
-                        .safe_policy = safe_policy(options_.queue, context_.vhost, version)},
+                        .safe_policy = safe_policy(options_.queue, context_.vhost, facts)},
             .on_alarm = options_.what == action::retry    ? alarm_rule::refuse
                         : options_.what == action::remove ? alarm_rule::requeue
                                                           : alarm_rule::requeue_if_free,
@@ -194,9 +194,8 @@ asio::awaitable<void> inspection::treat_candidates() {
 /// only a hint, so an error just ends the count.
 asio::awaitable<void> inspection::count_waiting() {
     try {
-        const table server = co_await client_.server_properties();
-        const auto queues =
-            retry_queues_of(options_.queue, options_.retries.times, version_of(server));
+        const broker_facts facts = co_await broker_facts_of(client_);
+        const auto queues = retry_queues_of(options_.queue, options_.retries.times, facts);
         for (const std::string& queue : queues) {
             const auto ready = co_await count_ready(client_, queue);
             result_.waiting += ready.value_or(0);

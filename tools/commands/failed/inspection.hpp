@@ -29,7 +29,7 @@ class inspection {
     asio::awaitable<void> work();
     asio::awaitable<void> inspect();
     asio::awaitable<void> correct_names();
-    browse::pass_plan make_plan(const broker_version& version);
+    browse::pass_plan make_plan(const broker_facts& facts);
     asio::awaitable<void> visit(browse::read_task task);
     asio::awaitable<void> consider_unjudged();
     asio::awaitable<void> conclude();

@@ -1,7 +1,7 @@
 #include <commands/producer/publish_target.hpp>
 
 #include <common/task_format/format.hpp>
-#include <queues/broker/broker_version.hpp>
+#include <queues/broker/broker_facts.hpp>
 #include <queues/broker/policy.hpp>
 #include <queues/broker/queue_stats.hpp>
 #include <queues/broker/queues.hpp>
@@ -82,8 +82,8 @@ asio::awaitable<void> publish_target::prepare_delay_queues(client on, task_start
     const auto times = needed_delay_queues(start, std::chrono::system_clock::now());
     const std::vector<planned_queue> rungs = plan_retry_queues(options_.queue, times);
     if (!rungs.empty()) {
-        const table server = co_await on.server_properties();
-        if (const std::string_view warning = dead_letter_warning(server); !warning.empty())
+        const broker_facts facts = co_await broker_facts_of(on);
+        if (const std::string_view warning = dead_letter_warning(facts); !warning.empty())
             log_.warning_once(warning);
     }
     for (const planned_queue& rung : rungs) {
@@ -144,13 +144,13 @@ asio::awaitable<void> publish_target::check_for_moved_tasks(client on, std::uint
             co_return;
         const std::string failed_queue = failed_queue_of(options_.queue);
         const auto failed = co_await count_ready(on, failed_queue);
-        const table server = co_await on.server_properties();
+        const broker_facts facts = co_await broker_facts_of(on);
         if (work->ready + failed.value_or(0) >= confirmed)
             log_.warning(fmt::format(
                 "'{}' holds only {} of {} tasks; a policy with a length limit moved the others to "
                 "'{}', where they do not run; this policy prevents that: {}",
                 options_.queue, work->ready, confirmed, failed_queue,
-                safe_policy(options_.queue, context_.vhost, version_of(server))));
+                safe_policy(options_.queue, context_.vhost, facts)));
     } catch (const error& fault) {
         log_.detail(fmt::format("cannot check '{}': {}", options_.queue, fault.what()));
     }

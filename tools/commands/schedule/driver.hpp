@@ -85,7 +85,7 @@ class driver {
     connection_watch watch_;
     run_log run_log_;
     client broker_;
-    broker_version version_; // the broker's version, read again in each turn
+    broker_facts facts_; // read again in each turn
     publisher publisher_;
     std::map<std::string, lane> lanes_; // by queue
     clock_tracker clock_;

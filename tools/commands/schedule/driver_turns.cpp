@@ -108,8 +108,7 @@ asio::awaitable<std::optional<advice>> driver::publish_due_runs(const std::strin
     const bool will_retry = work.backoff == 0s && has_entries;
     const std::chrono::seconds wait_max = will_retry ? first_wait_max : turn_wait_max;
     history shared = co_await work.active->acquire(wait_max);
-    const table server = co_await broker_.server_properties();
-    version_ = version_of(server);
+    facts_ = co_await broker_facts_of(broker_);
     observe_clock();
     if (clock_.needs_reading(clock::now()))
         co_await correct_clock(*work.active);
@@ -181,7 +180,7 @@ asio::awaitable<void> driver::report_missing_history(const std::string& queue, c
 }
 
 std::string driver::policy_for(const std::string& state_queue) const {
-    return safe_policy(state_queue, connection_.protocol.virtual_host, version_);
+    return safe_policy(state_queue, connection_.protocol.virtual_host, facts_);
 }
 
 void driver::on_turn_failed(lane& work, const advice& problem) {

@@ -3,7 +3,7 @@
 #include <common/io/wake_up.hpp>
 #include <common/task_format/format.hpp>
 #include <common/task_format/task_parser.hpp>
-#include <queues/broker/broker_version.hpp>
+#include <queues/broker/broker_facts.hpp>
 #include <queues/broker/schedule_queue.hpp>
 #include <queues/broker/work_queue_name.hpp>
 
@@ -90,10 +90,9 @@ asio::awaitable<bool> turn::find_state_queue() {
 }
 
 asio::awaitable<void> turn::declare_state_queue(bool exists) {
-    const table server = co_await broker_.server_properties();
-    const broker_version version = version_of(server);
+    const broker_facts facts = co_await broker_facts_of(broker_);
     try {
-        const std::string difference = co_await declare_schedule_queue(broker_, queue_, version);
+        const std::string difference = co_await declare_schedule_queue(broker_, queue_, facts);
         if (!difference.empty())
             throw foreign_queue_error(state_queue_, difference);
     } catch (const error& fault) {

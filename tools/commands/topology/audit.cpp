@@ -91,7 +91,7 @@ asio::awaitable<void> audit::inspect() {
 }
 
 asio::awaitable<std::vector<planned_queue>> audit::plan() {
-    const table server = co_await client_.server_properties();
+    const broker_facts facts = co_await broker_facts_of(client_);
     std::vector<planned_queue> result;
     const auto times = with_delay_queue_times(options_.retries.times);
     const auto add = [&result](planned_queue next) {
@@ -100,23 +100,22 @@ asio::awaitable<std::vector<planned_queue>> audit::plan() {
     };
     for (const auto& [work, failed] : options_.queues) {
         add(plan_work_queue(work, options_.shared.type, failed));
-        add(plan_failed_queue(failed, version_of(server)));
+        add(plan_failed_queue(failed, facts));
         for (const retry_priority priority : priorities_of(options_))
             std::ranges::for_each(plan_retry_queues(work, times, priority), add);
     }
     for (const limit_queues& each : limits_of(options_))
         std::ranges::for_each(each.all(), add);
-    const broker_version version = version_of(server);
     for (const work_queue_names& each : options_.queues) {
-        const bool is_included = co_await includes_schedule(each.work, version);
+        const bool is_included = co_await includes_schedule(each.work, facts);
         if (is_included)
-            add(plan_schedule_queue(each.work, version));
+            add(plan_schedule_queue(each.work, facts));
     }
     co_return result;
 }
 
 /// Without --schedule, a missing permission or another queue of that name is no error.
-asio::awaitable<bool> audit::includes_schedule(std::string queue, broker_version version) {
+asio::awaitable<bool> audit::includes_schedule(std::string queue, broker_facts facts) {
     if (options_.has_schedule || options_.what != action::compare)
         co_return options_.has_schedule;
     try {
@@ -124,7 +123,7 @@ asio::awaitable<bool> audit::includes_schedule(std::string queue, broker_version
         const auto ready = co_await count_ready(client_, name);
         if (!ready)
             co_return false;
-        const std::string difference = co_await declare_schedule_queue(client_, queue, version);
+        const std::string difference = co_await declare_schedule_queue(client_, queue, facts);
         const bool is_ours = difference.empty();
         co_return is_ours;
     } catch (const error& fault) {

@@ -35,7 +35,7 @@ class audit {
 
     asio::awaitable<void> inspect();
     asio::awaitable<std::vector<planned_queue>> plan();
-    asio::awaitable<bool> includes_schedule(std::string queue, broker_version version);
+    asio::awaitable<bool> includes_schedule(std::string queue, broker_facts facts);
     asio::awaitable<void> compare(std::vector<planned_queue> planned);
     asio::awaitable<std::string> state_of(planned_queue queue);
     asio::awaitable<void> check_policies(std::vector<planned_queue> planned);

@@ -100,9 +100,8 @@ std::map<std::string, cause> find_causes(const std::vector<audited_queue>& queue
         std::map<std::string, std::size_t> occurrences;
         for (const management::queue_settings& settings : possibilities) {
             for (const auto& [key, setting] : settings.values) {
-                const policy_rule* rule =
-                    find_rule(key, queue.role,
-                              {setting.value, settings, queue.failed_queue, policies.version});
+                const policy_rule* rule = find_rule(
+                    key, queue.role, {setting.value, settings, queue.failed_queue, policies.facts});
                 if (rule == nullptr || (setting.source == nullptr && !may_be_foreign))
                     continue;
                 const std::string headline = describe_setting(key, setting, queue.info.name);
@@ -146,7 +145,7 @@ policy plan_safe_policy(const topology_options& options, const policy_set& exist
                   .pattern = fmt::format("{}", fmt::join(patterns, "|")),
                   .apply_to = "queues",
                   .priority = 100,
-                  .definition = safe_policy_definition(existing.version)};
+                  .definition = safe_policy_definition(existing.facts)};
     while (std::ranges::count(existing.policies, result.name, &policy::name) > 0)
         result.name += "-safe";
     for (const policy& each : existing.policies)

@@ -42,12 +42,10 @@ bool delays_requeues(const rule_input& queue) {
     return queue.settings.is_quorum && queue.value != "disabled";
 }
 
-/// True if dead letters would pile up in a schedule's queue. That queue dead-letters to itself, and
-/// with the at-least-once strategy, older brokers never settle such a dead letter.
+/// True if dead letters would pile up in a schedule's queue, which dead-letters to itself.
 bool leaks_dead_letters(const rule_input& queue) {
-    const broker_version fixed_in =
-        queue.version.minor == 11 ? broker_version{3, 11, 20} : broker_version{3, 12, 2};
-    return queue.value == "at-least-once" && !drops_head(queue) && queue.version < fixed_in;
+    return queue.value == "at-least-once" && !drops_head(queue) &&
+           queue.facts.leaks_own_dead_letters;
 }
 
 } // namespace

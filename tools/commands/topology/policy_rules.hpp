@@ -18,7 +18,7 @@ struct rule_input {
     const nlohmann::json& value;
     const management::queue_settings& settings;
     const std::string& failed_queue;
-    broker_version version;
+    broker_facts facts;
 };
 
 /// A `finding` is a setting that must be corrected. A `note` is a setting that neither loses nor

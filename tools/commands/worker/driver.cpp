@@ -3,7 +3,7 @@
 #include <commands/worker/runners/output_capture.hpp>
 #include <commands/worker/task.hpp>
 #include <common/io/escalate.hpp>
-#include <queues/broker/broker_version.hpp>
+#include <queues/broker/broker_facts.hpp>
 #include <queues/broker/queues.hpp>
 
 #include <asio/co_spawn.hpp>
@@ -18,8 +18,6 @@ namespace {
 
 using scheduling::scheduler;
 
-/// Older RabbitMQ versions ignore x-consumer-timeout.
-constexpr broker_version honours_consumer_timeout{4, 3, 0};
 constexpr std::chrono::milliseconds longest_task = std::chrono::hours{24 * 365};
 constexpr std::chrono::seconds leases_end_time_max{5};
 constexpr std::chrono::seconds fetch_end_time_max{5};
@@ -145,12 +143,12 @@ void driver::on_reconnected() {
         asio::co_spawn(strand_, on_connected(), escalate);
 }
 
-/// Reads the broker's version after every connect, because the nodes of a cluster can run different
+/// Reads the broker's facts after every connect, because the nodes of a cluster can run different
 /// versions during an upgrade.
 asio::awaitable<void> driver::on_connected() {
     try {
-        const table server = co_await pool_.main().server_properties();
-        call(&scheduler::on_connected, version_of(server) >= honours_consumer_timeout);
+        const broker_facts facts = co_await broker_facts_of(pool_.main());
+        call(&scheduler::on_connected, facts.honours_consumer_timeout);
     } catch (const error&) {
         co_return; // the connection is lost again
     }

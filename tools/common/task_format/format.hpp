@@ -1,6 +1,6 @@
 #pragma once
 
-#include <taskwire/detail/broker/broker_version.hpp>
+#include <taskwire/detail/broker/broker_facts.hpp>
 #include <taskwire/detail/task_format/delay.hpp>
 #include <taskwire/detail/task_format/headers.hpp>
 #include <taskwire/detail/task_format/message_builder.hpp>
@@ -14,19 +14,6 @@ namespace taskwire::tools {
 
 using namespace taskwire::detail::task_format;
 using taskwire::queue_type;
-using taskwire::detail::broker_version;
-using taskwire::detail::version_of;
-
-inline bool needs_high_priority_retry_queues(broker_version version) {
-    return facts_for(version).priorities_delay_expiry;
-}
-
-inline planned_queue plan_failed_queue(const std::string& name, broker_version version) {
-    return taskwire::detail::task_format::plan_failed_queue(name, facts_for(version));
-}
-
-inline planned_queue plan_schedule_queue(const std::string& queue, broker_version version) {
-    return taskwire::detail::task_format::plan_schedule_queue(queue, facts_for(version));
-}
+using taskwire::detail::broker_facts;
 
 } // namespace taskwire::tools

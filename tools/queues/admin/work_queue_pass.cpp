@@ -37,13 +37,13 @@ message_copy copy_for_foreign_queue(const delivery& task, std::string_view login
 /// True if the queue `name` exists and is declared as taskwire declares a failed queue. The name
 /// alone is no proof, because another application may also have a queue called QUEUE.failed.
 asio::awaitable<bool> is_our_failed_queue(control_channel& control, std::string name,
-                                          broker_version version) {
+                                          broker_facts facts) {
     std::optional<queue_counts> counts;
     try {
         counts = co_await read_counts(control, name);
         if (!counts)
             co_return false;
-        std::optional<planned_queue> plan = plan_failed_queue(name, version);
+        std::optional<planned_queue> plan = plan_failed_queue(name, facts);
         for (; plan; plan = plan->former()) {
             const std::string difference = co_await declare(control, *plan);
             if (difference.empty())
@@ -81,8 +81,8 @@ std::string failed_queue_named_in(const table& arguments, const std::string& que
 }
 
 asio::awaitable<bool> is_used_by_taskwire(control_channel& control, std::string queue,
-                                          std::string failed, broker_version version) {
-    const bool has_failed_queue = co_await is_our_failed_queue(control, failed, version);
+                                          std::string failed, broker_facts facts) {
+    const bool has_failed_queue = co_await is_our_failed_queue(control, failed, facts);
     if (has_failed_queue)
         co_return true;
     try {
@@ -125,16 +125,15 @@ asio::awaitable<source_queue> examine_source(client main_client, control_channel
     if (traits.has_single_active_consumer && has_consumers)
         throw advice_error({fmt::format("'{}' delivers only to its active consumer", queue),
                             "stop its consumers first", exit_code::temporary});
-    const table server = co_await main_client.server_properties();
-    const broker_version version = version_of(server);
+    const broker_facts facts = co_await broker_facts_of(main_client);
     source_queue source{queue};
     source.is_classic = kind == queue_kind::classic || !traits.may_be_quorum();
     source.has_ttl = found.arguments.find("x-message-ttl").has_value();
-    source.is_requeue_free = source.is_classic || version >= browse::forgives_returns;
+    source.is_requeue_free = source.is_classic || facts.has_free_requeue;
     const std::string failed = failed_queue_named_in(found.arguments, queue);
-    source.is_ours = co_await is_used_by_taskwire(control, queue, failed, version);
+    source.is_ours = co_await is_used_by_taskwire(control, queue, failed, facts);
     if (!source.is_ours && failed != queue && failed != failed_queue_of(queue))
-        source.is_ours = co_await is_our_failed_queue(control, failed_queue_of(queue), version);
+        source.is_ours = co_await is_our_failed_queue(control, failed_queue_of(queue), facts);
     source.may_hold_dead_letters = !source.is_ours || is_failed_queue_name(queue);
     co_return source;
 }

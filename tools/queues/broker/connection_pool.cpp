@@ -39,11 +39,6 @@ constexpr std::chrono::seconds credentials_interval{1};
 /// 4.3.5, rabbit_amqqueue.erl, with/4.
 constexpr std::chrono::seconds probe_time_max{90};
 
-/// The first version with connection.update-secret. RabbitMQ's internal authentication backend
-/// ignores that request, so sending a password in the request does no harm.
-/// Source: RabbitMQ 3.10 to 4.3, rabbit_access_control.erl, update_state/2.
-constexpr broker_version knows_update_secret{3, 8, 0};
-
 /// The suffix of a connection's name, indexed by purpose.
 constexpr std::array name_suffixes{"",           " (replies)",   " (copies)",
                                    " (copies)",  " (roll call)", " (probe)",
@@ -282,6 +277,8 @@ asio::awaitable<void> connection_pool::renew_credentials() {
     watch_credentials();
 }
 
+/// RabbitMQ's internal authentication backend ignores this request, so sending it a password does
+/// no harm. Source: RabbitMQ 3.10 to 4.3, rabbit_access_control.erl, update_state/2.
 asio::awaitable<void> connection_pool::update_secret(connection_ptr connection) {
     const proto::credentials latest = credentials_.accepted();
     if (!connection || !connection->is_open() || connection->is_blocked ||
@@ -289,8 +286,8 @@ asio::awaitable<void> connection_pool::update_secret(connection_ptr connection) 
         co_return;
     connection->login = latest;
     try {
-        const broker_version version = co_await connection->version();
-        if (version >= knows_update_secret)
+        const broker_facts facts = co_await connection->facts();
+        if (facts.has_update_secret)
             co_await connection->update_secret(latest.password, "the URL file has changed");
     } catch (const error& fault) { // the next login uses the new secret anyway
         log_.detail(std::string("cannot renew the secret of a connection: ") + fault.what());

@@ -167,9 +167,9 @@ asio::awaitable<got> control_channel::get(std::string_view queue,
     }
 }
 
-asio::awaitable<broker_version> control_channel::version() {
+asio::awaitable<broker_facts> control_channel::facts() {
     const connection_ptr connection = co_await pool_.connection_for(use_);
-    const broker_version result = co_await connection->version();
+    const broker_facts result = co_await connection->facts();
     co_return result;
 }
 

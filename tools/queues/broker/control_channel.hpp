@@ -65,7 +65,7 @@ class control_channel {
     /// otherwise requeues it. Returns once the broker has processed the ack or nack.
     asio::awaitable<got> get(std::string_view queue,
                              std::function<bool(const delivery&)> should_take);
-    asio::awaitable<broker_version> version();
+    asio::awaitable<broker_facts> facts();
 
     /// A callback for when the broker's queue limit is reached. It deletes a queue that the tool
     /// can do without, and returns false if there is no such queue.

@@ -43,9 +43,9 @@ asio::awaitable<bool> find_or_declare(Connection& connection, planned_queue plan
 } // namespace
 
 template <class Connection>
-asio::awaitable<bool> high_priority_retries::provide(Connection& connection, broker_version version,
+asio::awaitable<bool> high_priority_retries::provide(Connection& connection, broker_facts facts,
                                                      std::chrono::milliseconds time) {
-    if (!needs_high_priority_retry_queues(version))
+    if (!facts.priorities_delay_expiry)
         co_return false;
     std::string remedy =
         fmt::format("to see what is missing: {}",
@@ -69,8 +69,8 @@ asio::awaitable<void> high_priority_retries::prepare(client connection,
                                                      std::chrono::milliseconds time) {
     if (is_prepared(time))
         co_return;
-    const table server = co_await connection.server_properties();
-    const bool is_usable = co_await provide(connection, version_of(server), time);
+    const broker_facts facts = co_await broker_facts_of(connection);
+    const bool is_usable = co_await provide(connection, facts, time);
     usable_[time] = is_usable;
 }
 
@@ -78,8 +78,8 @@ asio::awaitable<void> high_priority_retries::prepare(control_channel& control,
                                                      std::chrono::milliseconds time) {
     if (is_prepared(time))
         co_return;
-    const broker_version version = co_await control.version();
-    const bool is_usable = co_await provide(control, version, time);
+    const broker_facts facts = co_await control.facts();
+    const bool is_usable = co_await provide(control, facts, time);
     usable_[time] = is_usable;
 }
 

@@ -41,7 +41,7 @@ class high_priority_retries {
 
   private:
     template <class Connection>
-    asio::awaitable<bool> provide(Connection& connection, broker_version version,
+    asio::awaitable<bool> provide(Connection& connection, broker_facts facts,
                                   std::chrono::milliseconds time);
 
     std::string queue_;

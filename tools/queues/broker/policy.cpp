@@ -20,20 +20,20 @@ std::string work_queue_pattern(const std::string& queue) {
     return "^" + quoted_for_pattern(queue) + R"(($|\.(failed|retry|lease|reply|schedule|shared-)))";
 }
 
-nlohmann::json safe_policy_definition(const broker_version& version) {
+nlohmann::json safe_policy_definition(const broker_facts& facts) {
     constexpr int dead_node_delay_ms = 5'000;
     nlohmann::json definition{{"overflow", "reject-publish"}};
-    if (version >= keeps_dead_nodes_deliveries)
+    if (facts.keeps_dead_node_deliveries)
         definition["consumer-disconnected-timeout"] = dead_node_delay_ms;
     return definition;
 }
 
 std::string safe_policy(const std::string& queue, const std::string& vhost,
-                        const broker_version& version) {
+                        const broker_facts& facts) {
     const std::string pattern = work_queue_pattern(queue);
     return fmt::format("rabbitmqctl set_policy {} --priority 100 --apply-to queues {}",
                        vhost_option(vhost),
-                       shell_operands({queue, pattern, safe_policy_definition(version).dump()}));
+                       shell_operands({queue, pattern, safe_policy_definition(facts).dump()}));
 }
 
 } // namespace taskwire::tools

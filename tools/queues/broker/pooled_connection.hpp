@@ -1,6 +1,6 @@
 #pragma once
 
-#include <queues/broker/broker_version.hpp>
+#include <queues/broker/broker_facts.hpp>
 
 #include <taskwire/client.hpp>
 #include <taskwire/connection.hpp>
@@ -45,11 +45,11 @@ struct pooled_connection {
         return plain ? consumer::open(plain, queue, options)
                      : recovering.open_consumer(queue, options);
     }
-    asio::awaitable<broker_version> version() const {
+    asio::awaitable<broker_facts> facts() const {
         if (plain)
-            co_return version_of(plain.server_properties());
-        const table server = co_await recovering.server_properties();
-        co_return version_of(server);
+            co_return plain.shared().core()->facts();
+        const broker_facts result = co_await broker_facts_of(recovering);
+        co_return result;
     }
     asio::awaitable<void> update_secret(std::string_view secret, std::string_view reason) const {
         return plain ? plain.update_secret(secret, reason)

@@ -183,8 +183,8 @@ asio::awaitable<void> create_work_queue(client on, std::string queue, queue_type
 }
 
 asio::awaitable<void> create_failed_queue(client on, std::string failed_queue) {
-    const table server = co_await on.server_properties();
-    co_await declare(on, plan_failed_queue(failed_queue, version_of(server)));
+    const broker_facts facts = co_await broker_facts_of(on);
+    co_await declare(on, plan_failed_queue(failed_queue, facts));
 }
 
 asio::awaitable<void> require_exchanges(client on, std::vector<binding> bindings) {
@@ -240,8 +240,8 @@ asio::awaitable<void> create_failed_queue(control_channel& by, std::string faile
             throw;
         co_return; // publishing will tell
     }
-    const broker_version version = co_await by.version();
-    co_await declare(by, plan_failed_queue(failed_queue, version));
+    const broker_facts facts = co_await by.facts();
+    co_await declare(by, plan_failed_queue(failed_queue, facts));
 }
 
 asio::awaitable<void> require_leader(side_channel on, std::string queue) {

@@ -3,7 +3,7 @@
 #include <common/cli/shared_options.hpp>
 #include <common/task_format/format.hpp>
 #include <common/task_format/queue_counts.hpp>
-#include <queues/broker/broker_version.hpp>
+#include <queues/broker/broker_facts.hpp>
 #include <queues/broker/control_channel.hpp>
 #include <queues/broker/errors.hpp>
 #include <queues/broker/side_channel.hpp>

@@ -20,11 +20,11 @@ std::vector<std::chrono::milliseconds> round_delays() {
 
 std::vector<std::string> retry_queues_of(const std::string& queue,
                                          std::vector<std::chrono::milliseconds> delays,
-                                         const broker_version& version) {
+                                         const broker_facts& facts) {
     std::vector<std::string> result;
     for (const std::chrono::milliseconds time : with_delay_queue_times(std::move(delays))) {
         result.push_back(retry_queue_name(queue, time));
-        if (needs_high_priority_retry_queues(version))
+        if (facts.priorities_delay_expiry)
             result.push_back(retry_queue_name(queue, time, retry_priority::high));
     }
     return result;

@@ -19,7 +19,7 @@ std::vector<std::chrono::milliseconds> round_delays();
 /// and for delayed tasks.
 std::vector<std::string> retry_queues_of(const std::string& queue,
                                          std::vector<std::chrono::milliseconds> delays,
-                                         const broker_version& version);
+                                         const broker_facts& facts);
 
 /// True for the name of a retry queue or a lease queue.
 bool is_timer_queue(std::string_view name);

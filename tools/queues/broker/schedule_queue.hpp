@@ -10,9 +10,10 @@ namespace taskwire::tools {
 /// *Lifetimes*: `connection` must outlive the coroutine. *Errors*: throws taskwire::error.
 template <class Connection>
 asio::awaitable<std::string> declare_schedule_queue(Connection& connection, std::string queue,
-                                                    broker_version version) {
-    const planned_queue current = plan_schedule_queue(queue, version);
-    const planned_queue before_upgrade = plan_schedule_queue(queue, {3, 10, 0});
+                                                    broker_facts facts) {
+    const planned_queue current = plan_schedule_queue(queue, facts);
+    const planned_queue before_upgrade =
+        plan_schedule_queue(queue, {.can_disable_delivery_limit = false});
     std::string difference = co_await declare(connection, current);
     if (!difference.empty())
         difference = co_await declare(connection, before_upgrade);

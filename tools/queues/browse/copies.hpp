@@ -15,10 +15,6 @@ namespace taskwire::tools::browse {
 /// Properties of up to this size fit a frame of 8 KiB, the smallest that a client can ask for.
 inline constexpr std::size_t small_properties_size_max = 8'000;
 
-/// From this version on, a quorum queue does not count basic.nack towards its delivery limit.
-/// Source: rabbit_fifo, return_one().
-inline constexpr broker_version forgives_returns{4, 3, 0};
-
 /// How a task that was read goes back to its queue. `login` is the user who publishes the copy.
 struct keeping_rules {
     /// Makes the copy that replaces a task in its queue. If null, all tasks are requeued instead.

@@ -20,11 +20,6 @@ constexpr std::uint64_t extra_task_count_max = 10'000;
 constexpr int extra_round_count_max = 32; // each round can keep a channel open
 constexpr std::uint64_t shortfall_margin = 20;
 
-/// From RabbitMQ 4.3 on, a quorum queue ranks a task without a priority above the lowest ones.
-int default_priority_of(bool is_classic, const broker_version& version) {
-    return is_classic || version < broker_version{4, 3, 0} ? 0 : 4;
-}
-
 } // namespace
 
 queue_pass::queue_pass(connection_pool& pool, reporter& log)
@@ -45,8 +40,8 @@ asio::awaitable<pass_end> queue_pass::run(client main_client, pass_plan plan) {
     pass_end end = pass_end::read;
     std::exception_ptr thrown;
     try {
-        const table server = co_await main_client.server_properties();
-        end = co_await prepare(default_priority_of(plan_.is_classic, version_of(server)));
+        const broker_facts facts = co_await broker_facts_of(main_client);
+        end = co_await prepare(plan_.is_classic ? 0 : facts.default_priority);
         if (end == pass_end::read)
             co_await read_all();
     } catch (const error&) {

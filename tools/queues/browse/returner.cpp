@@ -1,6 +1,6 @@
 #include <queues/browse/returner.hpp>
 
-#include <queues/broker/broker_version.hpp>
+#include <queues/broker/broker_facts.hpp>
 #include <queues/browse/dead_letters.hpp>
 
 #include <asio/steady_timer.hpp>
@@ -41,8 +41,8 @@ returner::returner(client on, queue_reader& from, control_channel& copies, const
       can_replace_(rules_.copy != nullptr) {}
 
 asio::awaitable<void> returner::prepare() {
-    const table server = co_await client_.server_properties();
-    is_counted_ = version_of(server) < forgives_returns;
+    const broker_facts facts = co_await broker_facts_of(client_);
+    is_counted_ = !facts.has_free_requeue;
     is_long_ = reader_.count().value_or(0) > queue_reader::held_count_max;
 }
 

@@ -196,7 +196,7 @@ asio::awaitable<std::vector<std::string>> api::exchanges(std::string prefix) {
 
 asio::awaitable<policy_set> api::policies() {
     policy_set result;
-    result.version = co_await identify();
+    result.facts = co_await identify();
     http_response response = co_await get("policies/" + vhost_);
     result.policies = decode(address_, response, read_policies);
     response = co_await get("operator-policies/" + vhost_);
@@ -246,9 +246,9 @@ api_error api::other_broker(const std::string& queue) const {
 
 /// Checks that the API belongs to the broker's cluster. The check compares cluster names, which
 /// usually differ even between brokers with the same queues, such as staging and production.
-asio::awaitable<broker_version> api::identify() {
-    if (version_)
-        co_return *version_;
+asio::awaitable<broker_facts> api::identify() {
+    if (facts_)
+        co_return *facts_;
     const table server = co_await pool_.server_properties();
     const auto field = server.view().find("cluster_name");
     const std::string broker_cluster(field ? field->as_string().value_or("") : "");
@@ -266,7 +266,7 @@ asio::awaitable<broker_version> api::identify() {
                 "set_cluster_name",
                 exit_code::configuration);
     }
-    co_return version_.emplace(version_of(server));
+    co_return facts_.emplace(detail::describe_broker(server));
 }
 
 asio::awaitable<http_response> api::get(std::string path) {

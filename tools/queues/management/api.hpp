@@ -61,14 +61,14 @@ class api {
     api_error other_broker(const std::string& queue) const;
 
   private:
-    asio::awaitable<broker_version> identify();
+    asio::awaitable<broker_facts> identify();
     asio::awaitable<http_response> get(std::string path);
     asio::awaitable<std::vector<queue_info>> list(std::string path, std::string prefix);
 
     connection_pool& pool_;
     api_address address_;
-    std::string vhost_;                     // percent-encoded
-    std::optional<broker_version> version_; // set once identify() has succeeded
+    std::string vhost_;                 // percent-encoded
+    std::optional<broker_facts> facts_; // set once identify() has succeeded
     std::vector<std::weak_ptr<http_request>> requests_;
 };
 

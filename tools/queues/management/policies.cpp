@@ -17,7 +17,7 @@ namespace {
 /// True if the policy can apply to a queue of this type. RabbitMQ skips a whole policy if one of
 /// its keys is for another type of queue.
 /// Source: capabilities/0 in rabbit_classic_queue.erl and rabbit_quorum_queue.erl.
-bool suits_type(const policy& candidate, const std::string& type, broker_version version) {
+bool suits_type(const policy& candidate, const std::string& type, broker_facts facts) {
     const auto has_any = [&candidate](std::initializer_list<const char*> keys) {
         return std::ranges::any_of(
             keys, [&candidate](const char* key) { return candidate.definition.contains(key); });
@@ -28,9 +28,9 @@ bool suits_type(const policy& candidate, const std::string& type, broker_version
         return false;
     if (type == "quorum") // checking ha-mode covers all mirroring keys, which require it
         return !has_any({"ha-mode", "max-priority", "queue-mode", "queue-master-locator"});
-    if (version < broker_version{4, 0, 0} && has_any({"queue-leader-locator"}))
+    if (facts.classic_skips_locator_policy && has_any({"queue-leader-locator"}))
         return false;
-    if (version >= broker_version{3, 12, 7} &&
+    if (facts.classic_skips_quorum_tuning_policy &&
         has_any({"max-in-memory-length", "max-in-memory-bytes", "target-group-size"}))
         return false;
     return !has_any({"delivery-limit", "dead-letter-strategy"});
@@ -45,7 +45,7 @@ std::vector<const policy*> candidates(const queue_info& queue, const policy_set&
     std::vector<const policy*> result;
     std::optional<std::int64_t> highest; // the priority of the best certain match
     for (const policy& each : all.policies) {
-        if (each.is_operator != is_operator || !suits_type(each, queue.type, all.version))
+        if (each.is_operator != is_operator || !suits_type(each, queue.type, all.facts))
             continue;
         const std::optional<bool> matches = pattern_matches(each.pattern, queue.name);
         if (matches.value_or(true))
@@ -63,22 +63,22 @@ std::vector<const policy*> candidates(const queue_info& queue, const policy_set&
 /// policy, operator policy, queue argument. Source: rabbit_policies.erl, merge_policy_value/3, and
 /// args_policy_lookup's callers.
 bool overrides(const std::string& key, const setting& next, const setting& current, bool is_quorum,
-               broker_version version) {
+               broker_facts facts) {
     if (next.source == nullptr && is_quorum &&
         (key == "overflow" || key == "delayed-retry-type" ||
-         (key == "expires" && version < broker_version{4, 0, 0})))
+         (key == "expires" && facts.policy_overrides_expires)))
         return false;
     return !next.value.is_number() || next.value <= current.value;
 }
 
 queue_settings merge_settings(const queue_info& queue, std::initializer_list<const policy*> applied,
-                              broker_version version) {
+                              broker_facts facts) {
     queue_settings result{{}, queue.type == "quorum"};
     const auto add = [&](const std::string& key, const setting& next) {
-        if (key == "delivery-limit" && next.value < 0 && version >= broker_version{4, 0, 0})
+        if (key == "delivery-limit" && next.value < 0 && facts.can_disable_delivery_limit)
             return; // no limit
         setting& current = result.values.try_emplace(key, next).first->second;
-        if (overrides(key, next, current, result.is_quorum, version))
+        if (overrides(key, next, current, result.is_quorum, facts))
             current = next;
     };
     for (const policy* source : applied)
@@ -157,7 +157,7 @@ std::vector<queue_settings> possible_settings(const queue_info& queue, const pol
     std::vector<queue_settings> result;
     for (const policy* user_policy : candidates(queue, all, false))
         for (const policy* operator_policy : candidates(queue, all, true))
-            result.push_back(merge_settings(queue, {user_policy, operator_policy}, all.version));
+            result.push_back(merge_settings(queue, {user_policy, operator_policy}, all.facts));
     return result;
 }
 

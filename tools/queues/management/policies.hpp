@@ -31,10 +31,10 @@ struct policy {
     bool is_operator = false;
 };
 
-/// The user and operator policies of a vhost, and the version of the broker that interprets them.
+/// The user and operator policies of a vhost, and the facts of the broker that interprets them.
 struct policy_set {
     std::vector<policy> policies;
-    broker_version version;
+    broker_facts facts;
 };
 
 struct setting {

@@ -50,7 +50,7 @@ std::string status_reader::failed_queue_for(const std::string& queue) const {
 
 asio::awaitable<std::vector<queue_status>> status_reader::read(std::vector<std::string> queues,
                                                                rigor effort) {
-    version_ = co_await control_.version();
+    facts_ = co_await control_.facts();
     answers_.clear();
     const bool reads_all = queues.empty();
     prefixes_ = reads_all ? std::vector<std::string>(1) : queues;
@@ -102,7 +102,7 @@ void status_reader::learn_from(const queue_status& status) {
         refusals_.suspect(failed_queue_for(status.queue));
     for (const worker_report& each : status.workers) {
         known.names = name_source::workers;
-        for (const std::string& name : retry_queues_of(status.queue, each.retry_delays, version_))
+        for (const std::string& name : retry_queues_of(status.queue, each.retry_delays, facts_))
             known.timer_queues.insert(name);
         for (const std::string& name : each.lease_queues)
             if (is_lease_of(status.queue, name))

@@ -115,7 +115,7 @@ class status_reader {
     std::map<std::string, history> histories_;
     std::set<std::string> seen_queues_;
     queue_answers answers_; // filled by ask_ahead()
-    broker_version version_;
+    broker_facts facts_;
 
     std::optional<management::api> api_;
     std::vector<std::string> prefixes_; // the API lists only names with these prefixes

@@ -61,7 +61,7 @@ std::set<std::string> status_reader::timer_queues_of(const queue_status& status,
         std::ranges::copy(round_delays(), std::back_inserter(delays));
     std::set<std::string> result = histories_[status.queue].timer_queues;
     result.merge(listing_.timer_queues_of(status.queue));
-    for (const std::string& name : retry_queues_of(status.queue, delays, version_))
+    for (const std::string& name : retry_queues_of(status.queue, delays, facts_))
         result.insert(name);
     std::erase_if(result, [&status](const std::string& name) {
         const auto is_renewing = [&name](const worker_report& each) {

@@ -1,5 +1,7 @@
 #include <commands/topology/policy_audit.hpp>
 
+#include <taskwire/detail/broker/broker_version.hpp>
+
 #include <doctest/doctest.h>
 #include <fmt/format.h>
 
@@ -13,9 +15,9 @@ namespace {
 std::string verdict_under(std::vector<management::policy> policies) {
     topology_options options;
     options.queues = {{"mails", "mails.failed"}};
-    const policy_report report =
-        audit_policies(options, {plan_work_queue("mails", queue_type::quorum, "mails.failed")},
-                       {"/", {}, {std::move(policies), {4, 3, 0}}, {}});
+    const policy_report report = audit_policies(
+        options, {plan_work_queue("mails", queue_type::quorum, "mails.failed")},
+        {"/", {}, {std::move(policies), taskwire::detail::facts_for({4, 3, 0})}, {}});
     if (report.finding_count == 0)
         return "safe";
     return report.text.find("cannot tell") == std::string::npos ? "unsafe" : "unknown";

@@ -1,11 +1,14 @@
-#include <queues/broker/broker_version.hpp>
+#include <queues/broker/broker_facts.hpp>
+
+#include <taskwire/detail/broker/broker_version.hpp>
 
 #include <doctest/doctest.h>
 
 using taskwire::table;
-using taskwire::tools::broker_version;
+using taskwire::detail::broker_version;
+using taskwire::detail::describe_broker;
+using taskwire::detail::version_of;
 using taskwire::tools::dead_letter_warning;
-using taskwire::tools::version_of;
 
 namespace {
 
@@ -33,10 +36,10 @@ TEST_CASE("versions compare as numbers, not as text") {
 TEST_CASE("the version of another product is not taken for RabbitMQ's") {
     const table lavinmq{{"product", "LavinMQ"}, {"platform", "Crystal 1.20"}, {"version", "4.3.0"}};
     CHECK(version_of(lavinmq) == broker_version{});
-    CHECK(dead_letter_warning(lavinmq).starts_with("the broker is LavinMQ"));
+    CHECK(dead_letter_warning(describe_broker(lavinmq)).starts_with("the broker is LavinMQ"));
     const table renamed{{"product", "Acme"}, {"platform", "Erlang/OTP 27"}, {"version", "4.3.0"}};
     CHECK(version_of(renamed) == broker_version{4, 3, 0});
-    CHECK(dead_letter_warning(renamed).empty());
+    CHECK(dead_letter_warning(describe_broker(renamed)).empty());
 }
 
 TEST_CASE("a broker that does not tell its version counts as the oldest") {

@@ -1,7 +1,7 @@
 #include <commands/worker/intake/queue_setup.hpp>
 
 #include <common/task_format/format.hpp>
-#include <queues/broker/broker_version.hpp>
+#include <queues/broker/broker_facts.hpp>
 #include <queues/broker/policy.hpp>
 #include <queues/broker/queues.hpp>
 #include <queues/broker/related_queues.hpp>
@@ -92,10 +92,10 @@ asio::awaitable<queue_inspection> inspect(connections& over, const work_queue& q
 asio::awaitable<setup_result> set_up(connections& over, work_queue& queue,
                                      const worker_options& options, reporter& say) {
     const client on = over.main();
-    const table server = co_await on.server_properties();
-    if (const std::string_view warning = dead_letter_warning(server); !warning.empty())
+    const broker_facts facts = co_await broker_facts_of(on);
+    if (const std::string_view warning = dead_letter_warning(facts); !warning.empty())
         say.warning_once(warning);
-    queue.retries.set_policy(safe_policy(queue.name, queue.context.vhost, version_of(server)));
+    queue.retries.set_policy(safe_policy(queue.name, queue.context.vhost, facts));
     const std::vector<binding> bindings = bindings_of(options.shared);
     queue_inspection found{{.is_quorum = options.shared.type == queue_type::quorum}};
     const bool is_there = co_await may_exist(on, queue.name);

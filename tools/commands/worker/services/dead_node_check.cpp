@@ -1,7 +1,7 @@
 #include <commands/worker/services/dead_node_check.hpp>
 
 #include <common/io/host_name.hpp>
-#include <queues/broker/broker_version.hpp>
+#include <queues/broker/broker_facts.hpp>
 #include <queues/stats/status_text.hpp>
 
 #include <fmt/format.h>
@@ -33,8 +33,8 @@ asio::awaitable<bool> dead_node_check::may_hold_tasks() {
                             queue_.name));
         co_return false;
     }
-    const broker_version version = co_await context_.counter.version();
-    if (version < keeps_dead_nodes_deliveries || !queue_.traits.may_be_quorum())
+    const broker_facts facts = co_await context_.counter.facts();
+    if (!facts.keeps_dead_node_deliveries || !queue_.traits.may_be_quorum())
         co_return false;
     const std::optional<std::uint64_t> unexplained = co_await count_unexplained_consumers();
     if (!unexplained || *unexplained == 0)

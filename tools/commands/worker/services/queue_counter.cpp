@@ -47,9 +47,8 @@ asio::awaitable<void> queue_counter::renew(std::string queue) {
     co_await request_channel.count_by_leader(queue);
 }
 
-asio::awaitable<broker_version> queue_counter::version() {
-    const table server = co_await pool_.main().server_properties();
-    co_return version_of(server);
+asio::awaitable<broker_facts> queue_counter::facts() {
+    return broker_facts_of(pool_.main());
 }
 
 } // namespace taskwire::tools::worker

@@ -36,7 +36,7 @@ class queue_counter {
     /// Keeps the queue from expiring: sends a basic.get, which restarts the timer of an `expires`
     /// policy.
     asio::awaitable<void> renew(std::string queue);
-    asio::awaitable<broker_version> version();
+    asio::awaitable<broker_facts> facts();
 
   private:
     connections& pool_;

@@ -66,9 +66,9 @@ asio::awaitable<std::optional<std::uint64_t>> queue_sampler::count_waiting(work_
     std::optional<std::set<std::string>>& presumed = presumed_[queue.number].retry_queues;
     try {
         if (!presumed) {
-            const broker_version version = co_await context_.counter.version();
+            const broker_facts facts = co_await context_.counter.facts();
             const auto usual =
-                retry_queues_of(queue.name, context_.options.retries.delays.times, version);
+                retry_queues_of(queue.name, context_.options.retries.delays.times, facts);
             presumed.emplace(usual.begin(), usual.end());
         }
     } catch (const error&) { // the connection is lost

@@ -142,8 +142,8 @@ void retry_monitor::on_missing(const std::string& name) {
 }
 
 asio::awaitable<void> retry_monitor::find_other_queues() {
-    const broker_version version = co_await counter_.version();
-    const std::vector<std::string> names = retry_queues_of(queue_, delays_, version);
+    const broker_facts facts = co_await counter_.facts();
+    const std::vector<std::string> names = retry_queues_of(queue_, delays_, facts);
     const queue_answers found = co_await counter_.survey_in_parallel(names);
     for (const std::string& name : names)
         if (!is_missing_in(found, name))

@@ -17,10 +17,6 @@ constexpr std::size_t question_count_max = 1'000;
 constexpr std::size_t question_bytes_max = std::size_t{1} << 20U;
 /// Answers go only to direct reply-to, so that a roll call cannot make the worker write to a queue.
 constexpr std::string_view direct_reply_prefix = "amq.rabbitmq.reply-to.";
-/// Earlier RabbitMQ versions count a direct reply as unroutable, which monitoring takes for a lost
-/// message. On those versions, an answer is also routed to the roll-call queue, so that it counts
-/// as routed; workers ignore that copy.
-constexpr broker_version routes_direct_replies{4, 2, 0};
 /// RabbitMQ 4 holds the declare of a queue on a crashed node for a minute. After these times the
 /// worker uses the standby queue. The shorter time applies if the worker has listened for roll
 /// calls before.
@@ -215,9 +211,11 @@ asio::awaitable<void> roll_call_responder::send_answers() {
 
 asio::awaitable<void> roll_call_responder::publish_answers() {
     const side_channel channel = co_await context_.pool.open_side_channel(request_risk::alarm);
-    const broker_version version = co_await context_.counter.version();
+    const broker_facts facts = co_await context_.counter.facts();
     table headers;
-    if (version >= broker_version{3, 0, 0} && version < routes_direct_replies)
+    // Monitoring takes an unroutable message for a lost one, so the answer is also routed to the
+    // roll-call queue. Workers ignore that copy.
+    if (facts.counts_direct_replies_as_unroutable)
         headers.append("BCC", array().append(address_));
     for (; !unanswered_.empty(); unanswered_.pop_front()) {
         worker_report report = reports_.report_on(queue_.number);
