@@ -89,6 +89,8 @@ def offences(path, text):
 
 # GCC 12 builds a broken coroutine frame for temporaries that are awaited there.
 AWAITED_IN_PLACE = re.compile(r"\b(if|while|switch|for)\s*\(.*co_await|co_return co_await|(&&|\|\||\?) co_await")
+NAMES_BROKER_VERSION = re.compile(r"\b(broker_version|version_of|facts_for)\b")
+MAY_READ_VERSION = ("tests/", "lib/taskwire/detail/broker/")
 
 
 def forbidden(path, number, line):
@@ -99,6 +101,9 @@ def forbidden(path, number, line):
         yield number, "a macro other than an attribute or the version"
     if "tests" not in path.parts and AWAITED_IN_PLACE.search(code):
         yield number, "an awaited temporary in a condition or co_return: name its result first"
+    reads_version = NAMES_BROKER_VERSION.search(code) or ("server_properties" in line and '"version"' in line)
+    if reads_version and not path.as_posix().startswith(MAY_READ_VERSION):
+        yield number, "the broker's version outside detail/broker: add a fact to broker_facts"
     in_proto = "proto" in path.parts[:-1] and "tests" not in path.parts
     if in_proto and "shared_ptr" in code:
         yield number, "shared_ptr in proto"
