@@ -61,6 +61,14 @@ if(TARGET taskwire_example_worker)
 endif()
 
 if(TASKWIRE_BUILD_TOOLS)
+    add_executable(facts_reporter facts_reporter.cpp)
+    target_link_libraries(facts_reporter PRIVATE taskwire::tools_broker)
+    set(probes COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/facts_test.py)
+    taskwire_add_test(broker.facts extra EVERY_RUN BROKER EVERY_VERSION
+        ${probes} Facts Texts PROGRAMS facts_reporter)
+    taskwire_add_test(broker.facts-configured extra EVERY_RUN OWN_BROKER EVERY_VERSION
+        ${probes} ConfiguredNode PROGRAMS facts_reporter)
+
     taskwire_add_test(broker-survival extra OWN_BROKER EVERY_VERSION_IF_LONG
         COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/survival_test.py PROGRAMS taskwire-cli)
 endif()

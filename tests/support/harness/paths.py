@@ -20,6 +20,7 @@ MANUAL_GENERATOR = f"{TASKWIRE}-manual"
 AWAY_ANSWERS = f"{BUILD}/tests/chaos/taskwire-away-answers"
 CALLS = f"{BUILD}/tests/chaos/taskwire-chaos-calls"
 CLUSTER_CALLS = f"{BUILD}/tests/chaos/taskwire-cluster-calls"
+FACTS_REPORTER = f"{BUILD}/tests/lib/broker/facts_reporter"
 FAULT_PROXY = f"{BUILD}/tests/chaos/taskwire-fault-proxy"
 LOAD = f"{BUILD}/tests/chaos/taskwire-chaos-load"
 

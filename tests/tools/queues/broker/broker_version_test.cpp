@@ -7,6 +7,7 @@
 using taskwire::table;
 using taskwire::detail::broker_version;
 using taskwire::detail::describe_broker;
+using taskwire::detail::facts_for;
 using taskwire::detail::version_of;
 using taskwire::tools::dead_letter_warning;
 
@@ -48,4 +49,31 @@ TEST_CASE("a broker that does not tell its version counts as the oldest") {
     CHECK(of("unknown") < of("0.0.1"));
     const table number{{"version", 4}};
     CHECK(version_of(number) == broker_version{});
+}
+
+TEST_CASE("an unknown broker gets no feature of a later RabbitMQ, and no workaround") {
+    const auto facts = describe_broker({});
+    CHECK_FALSE(facts.has_free_requeue);
+    CHECK_FALSE(facts.can_disable_delivery_limit);
+    CHECK_FALSE(facts.honours_consumer_timeout);
+    CHECK_FALSE(facts.has_update_secret);
+    CHECK_FALSE(facts.priorities_delay_expiry);
+    CHECK_FALSE(facts.has_auto_delete_race);
+    CHECK_FALSE(facts.counts_direct_replies_as_unroutable);
+    CHECK(facts.leaks_own_dead_letters);
+    CHECK(facts.policy_overrides_expires);
+}
+
+TEST_CASE("facts change at the releases between those that broker.facts probes") {
+    CHECK_FALSE(facts_for({3, 7, 28}).has_update_secret);
+    CHECK(facts_for({3, 8, 0}).has_update_secret);
+    CHECK(facts_for({3, 11, 19}).leaks_own_dead_letters);
+    CHECK_FALSE(facts_for({3, 11, 20}).leaks_own_dead_letters);
+    CHECK(facts_for({3, 12, 1}).leaks_own_dead_letters);
+    CHECK_FALSE(facts_for({3, 12, 2}).leaks_own_dead_letters);
+    CHECK_FALSE(facts_for({3, 12, 6}).classic_skips_quorum_tuning_policy);
+    CHECK(facts_for({3, 12, 7}).classic_skips_quorum_tuning_policy);
+    CHECK(facts_for({4, 1, 8}).counts_direct_replies_as_unroutable);
+    CHECK_FALSE(facts_for({4, 1, 8}).has_auto_delete_race);
+    CHECK(facts_for({4, 2, 0}).has_auto_delete_race);
 }
