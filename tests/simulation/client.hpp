@@ -166,7 +166,7 @@ class client {
     bool extra_is_refused_ = false;   ///< the broker closed the connection when we asked for it
     bool foreign_is_refused_ = false; ///< when it was bound first
     bool all_restored_ = true;        ///< on this connection, or put off
-    bool lost_a_step_ = false;        ///< to a fault that closed its channel
+    bool lost_a_step_ = false;        ///< to a fault that closed its channel, or left it none
     std::vector<std::string> fatal_;  ///< steps for which the broker closed the connection
 
     std::optional<producer> producer_;

@@ -126,6 +126,10 @@ void client::on_answer(proto::request_id request, proto::channel_id channel,
     case purpose::setup:
         return on_setup_answer(channel, fault, arguments, now);
     case purpose::step_open:
+        if (fault.code == errc::channels_exhausted) { // by consumers of the silent queue
+            lost_a_step_ = true;
+            referee_.on_step_failed();
+        }
         return restoration_.on_step_channel(opened, fault, now);
     case purpose::step:
         return on_step_answer(answered, channel, fault, arguments, now);

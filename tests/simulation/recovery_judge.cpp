@@ -34,7 +34,7 @@ void recovery_judge::on_opened(const link& wire, time_point now) {
 void recovery_judge::on_step_answer(const proto::encoded_method& method,
                                     const taskwire::failure& fault) {
     ++connection_.step_count;
-    if (fault.is_cause) // a binding may be set aside with it
+    if (fault.is_cause) // the server-named queue may be set aside, with its binding
         bindings_.erase("extra");
     if (fault.is_cause || method.id != spec::queue::bind::id) {
         connection_.has_failed_step |= fault && fault.code != errc::request_timed_out;
@@ -104,12 +104,13 @@ void recovery_judge::on_lost(time_point now) {
 void recovery_judge::judge_delay(time_point now) {
     using namespace std::chrono_literals;
     const link& wire = *connection_.wire;
+    const duration round_trip = 2 * (options_.latency + options_.jitter + 3ms);
+    const bool times_out_first = options_.connection.request_timeout <= 2s + 2 * round_trip;
     if (!wire.has_met_silence || wire.faulty || wire.has_met_alarm || connection_.has_refusal ||
-        options_.connection.request_timeout <= 2s)
+        times_out_first)
         return;
     const auto round_trip_count =
         static_cast<duration::rep>(connection_.step_count + 3 * consumers_.size() + 12);
-    const duration round_trip = 2 * (options_.latency + options_.jitter + 3ms);
     const duration delay_max = 4s + options_.silent_consumer_count * 200ms;
     rules_.check(rule::silence_is_contained,
                  now - connection_.opened_at <= delay_max + round_trip_count * round_trip);

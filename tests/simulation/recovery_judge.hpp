@@ -28,6 +28,7 @@ class recovery_judge {
     // the connection
     void on_opened(const link& wire, time_point now);
     void on_step_answer(const proto::encoded_method& method, const taskwire::failure& fault);
+    void on_step_failed() { connection_.has_failed_step = true; }
     /// The broker has refused a request for another reason than silence.
     void on_refusal() { connection_.has_refusal = true; }
     void on_publisher_started();
