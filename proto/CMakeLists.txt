@@ -23,6 +23,7 @@ add_library(taskwire_proto STATIC
     taskwire/proto/recovery.cpp
     taskwire/proto/refusal.cpp
     taskwire/proto/sasl.cpp
+    taskwire/proto/silent_node.cpp
     taskwire/proto/subscription.cpp
     taskwire/proto/topology.cpp
     taskwire/proto/topology_replay.cpp

@@ -70,7 +70,8 @@ std::string_view name_of(detail::name_tag /*tag*/, errc value) {
                                    "call_failed",
                                    "drain_timed_out",
                                    "dial_failed",
-                                   "handler_failed"});
+                                   "handler_failed",
+                                   "confirms_missed"});
 }
 
 std::string_view spec::name_of(detail::name_tag /*tag*/, reply_code value) {

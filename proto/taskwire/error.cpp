@@ -121,6 +121,8 @@ const char* text_of(errc code) {
         return "the dial callback has failed";
     case errc::handler_failed:
         return "a handler has failed";
+    case errc::confirms_missed:
+        return "the node confirms nothing, and may be cut off from its cluster";
     }
     return "unknown taskwire error";
 }

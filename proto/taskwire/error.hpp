@@ -75,6 +75,7 @@ enum class errc {
     drain_timed_out,
     dial_failed,
     handler_failed,
+    confirms_missed,
 };
 /// The enumerator's name, for `to_string` and `operator<<`.
 std::string_view name_of(detail::name_tag, errc value);
