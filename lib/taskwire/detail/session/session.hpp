@@ -90,6 +90,11 @@ class session final : public connection_core, public std::enable_shared_from_thi
                                   const offered_body& body);
     void close_channel(proto::channel_id where);
     void close(operation_id operation, close_callback done);
+    /// Ends an open connection at once, as if it were lost.
+    void drop(errc reason) {
+        machine_.on_lost(reason);
+        ask_for_turn();
+    }
     void limit_commit_wait(proto::channel_id where, time_point deadline) {
         machine_.limit_commit_wait(where, deadline);
         if (state_ == state::running)
@@ -114,9 +119,11 @@ class session final : public connection_core, public std::enable_shared_from_thi
 
     /// While anybody holds the input up, nothing is read, and the peer is not late.
     void hold_input_up(bool on);
+    bool is_reading() const { return input_holders_ == 0; }
 
     /// Null if that channel has closed.
     channel_core* find(proto::channel_id where) const;
+    std::uint64_t written_bytes() const { return counted().bytes_sent; }
     counters read_counters() const;
     time_point last_traffic_at() const { return moved_at_; }
     const proto::connection& machine() const { return machine_; }
