@@ -34,6 +34,7 @@ set(client_sources
     taskwire/detail/consuming/remote_call.cpp
     taskwire/detail/consuming/rpc_core.cpp
     taskwire/detail/consuming/rpc_reply.cpp
+    taskwire/detail/publishing/confirm_watch.cpp
     taskwire/detail/publishing/publisher_core.cpp
     taskwire/detail/recovery/client_actions.cpp
     taskwire/detail/recovery/client_core.cpp

@@ -90,6 +90,11 @@ class client_options {
     /// with the reason why there is no connection. A request that was already sent when the
     /// connection is lost still fails, because the broker may have executed it.
     std::chrono::milliseconds request_wait{0};
+    /// Reconnects to the next host, with errc::confirms_missed, when a fully written message has
+    /// waited for half of its `confirm_timeout` and nothing was confirmed meanwhile. A node that is
+    /// cut off from its cluster behaves like that. Each host is tried once until a confirm arrives.
+    /// Like any reconnect, this costs the client its exclusive queues and unsettled deliveries.
+    bool leave_silent_node = false;
 };
 
 } // namespace taskwire

@@ -150,8 +150,10 @@ bool work_queue_core::start_step(task_number number, const task_request& task) {
             task_publishing, step_,
             [weak = weak_from_this(), on_opened = deferred(&work_queue_core::end_step, number)](
                 const failure& fault, std::shared_ptr<publisher_core> opened) {
-                if (const auto self = weak.lock()) // at once, so that closing finds it
+                if (const auto self = weak.lock(); self && opened) { // at once, for closing
+                    opened->expect_confirms_within(self->options_.timeout);
                     self->publisher_ = std::move(opened);
+                }
                 on_opened(fault);
             });
     } else if (task.operation != task_request::kind::open && !publisher_->admits(0)) {

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <string>
 
+#include <taskwire/detail/publishing/confirm_watch.hpp>
 #include <taskwire/detail/session/channel_core.hpp>
 #include <taskwire/detail/session/session.hpp>
 
@@ -84,6 +85,12 @@ TASKWIRE_INLINE void publisher_core::send_once(const proto::message_head& head, 
     enter(which, operation).done = std::move(done);
     if (!timer_armed_ || window_.is_probing())
         arm_timer();
+    if (watch_)
+        report_sent(sent.sequence);
+}
+
+void publisher_core::report_sent(std::uint64_t sequence) {
+    watch_->on_published(channel_->owner(), channel_->id(), sequence, expected_within_);
 }
 
 void publisher_core::publish(const spec::basic::publish& method,
@@ -138,10 +145,12 @@ void publisher_core::send(proto::ticket which) {
     }
     if (sent.error) {
         window_.forget(which);
-        complete(which, refused(sent.error));
-    } else if (sends_once()) {
-        entries_[which].message = nullptr;
+        return complete(which, refused(sent.error));
     }
+    if (sends_once())
+        entries_[which].message = nullptr;
+    if (watch_)
+        report_sent(sent.sequence);
 }
 
 void publisher_core::send_waiting() {
@@ -236,6 +245,8 @@ void publisher_core::on_returned(const proto::event::returned& returned) {
 }
 
 void publisher_core::on_settled(const proto::event::settled& settled) {
+    if (watch_)
+        watch_->on_settled(settled);
     window_.on_settled(settled.first, settled.last, settled.nacked);
     tell_outcomes();
     send_waiting();
@@ -321,6 +332,8 @@ void publisher_core::reopen(session& on) {
 }
 
 void publisher_core::on_closed() {
+    if (watch_)
+        watch_->on_channel_closed(channel_->id());
     const auto why = channel_->closed_failure();
     const bool was_unused = window_.is_unused() && !channel_->owner().has_ended();
     window_.on_lost(*channel_->reason(), channel_->owner().has_ended(), coarse_now());

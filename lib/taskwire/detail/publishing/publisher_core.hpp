@@ -21,6 +21,8 @@
 
 namespace taskwire::detail {
 
+class confirm_watch;
+
 /// Small, since there is one for every message that is unconfirmed.
 using outcome_callback = sized_callback<64, publish_outcome&&>;
 
@@ -34,6 +36,7 @@ class publisher_core : public std::enable_shared_from_this<publisher_core> {
     publisher_core(completion_queue& queue, const publisher_options& options)
         : queue_(queue.shared_from_this()),
           unsent_bytes_max_(options.unsent_bytes_max),
+          expected_within_(options.confirm_timeout),
           timer_(queue.get_strand()),
           again_(queue.get_strand()),
           window_(options) {}
@@ -51,6 +54,10 @@ class publisher_core : public std::enable_shared_from_this<publisher_core> {
         std::function<void()> on_ended;
     };
     void keep(keeper by) { keeper_ = std::move(by); }
+    /// Reports every message and confirm to `watch`, unless that is null.
+    void report_to(std::shared_ptr<confirm_watch> watch) { watch_ = std::move(watch); }
+    /// For an owner with deadlines of its own: the watch goes by them, not by `confirm_timeout`.
+    void expect_confirms_within(std::chrono::milliseconds time) { expected_within_ = time; }
 
     /// Would a message of `size` bytes be sent at once?
     bool admits(std::size_t size) const { return window_.admits(size) && is_writable(); }
@@ -101,6 +108,7 @@ class publisher_core : public std::enable_shared_from_this<publisher_core> {
                    operation_id operation, outcome_callback&& done);
     entry& enter(proto::ticket which, operation_id operation);
     void send(proto::ticket which);
+    void report_sent(std::uint64_t sequence);
     void send_waiting();
     void tell_outcomes(std::error_code code = {}, std::string_view if_sent = {},
                        std::string_view if_not = {});
@@ -119,7 +127,9 @@ class publisher_core : public std::enable_shared_from_this<publisher_core> {
 
     std::shared_ptr<completion_queue> queue_;
     std::size_t unsent_bytes_max_;
+    std::chrono::milliseconds expected_within_;
     keeper keeper_;
+    std::shared_ptr<confirm_watch> watch_;
     std::shared_ptr<channel_core> channel_; ///< nullptr while there is none
     failure ended_;
     final_reason why_ended_;
