@@ -3,6 +3,7 @@
 #include <random>
 #include <utility>
 
+#include <taskwire/detail/publishing/confirm_watch.hpp>
 #include <taskwire/detail/session/channel_core.hpp>
 #include <taskwire/detail/session/session.hpp>
 
@@ -67,6 +68,10 @@ client_core::client_core(std::shared_ptr<completion_queue> queue, client_options
       timer_(queue_->get_strand()),
       requests_(*this) {
     queue_->records().configure(options_.connect);
+    if (options_.leave_silent_node && options_.connect.endpoints.size() > 1 &&
+        options_.recovery.reconnect_for != std::chrono::milliseconds::zero())
+        confirm_watch_ =
+            std::make_shared<confirm_watch>(get_strand(), options_.connect.endpoints.size());
 }
 
 void client_core::start(operation_id operation, close_callback opened) {
@@ -122,6 +127,8 @@ void client_core::on_attempted(const failure& result) {
         self->restoration_.on_lost(reason_of(end), now());
         self->execute_actions();
     });
+    if (confirm_watch_)
+        confirm_watch_->on_connected(session_, restoration_.endpoint());
     restoration_.on_opened(session_->machine(), session_->facts().has_auto_delete_race, now());
     execute_actions();
 }
@@ -183,6 +190,7 @@ void client_core::open_publisher(const publisher_options& options, operation_id 
                         restoration_.on_ended(id);
                         publishers_.erase(id);
                     }});
+    core->report_to(confirm_watch_);
     publishers_.emplace(id, member<publisher_core>{std::move(core), operation, std::move(done)});
     execute_actions();
 }
@@ -250,6 +258,11 @@ void client_core::update_secret(proto::encoded_method method, operation_id opera
 void client_core::retry_now() {
     restoration_.retry_now(now());
     execute_actions();
+}
+
+void client_core::leave_host(std::string_view host) {
+    if (is_connected() && to_string(options_.connect.endpoints[restoration_.endpoint()]) == host)
+        session_->drop(errc::confirms_missed);
 }
 
 void client_core::close(operation_id operation, close_callback done) {

@@ -79,6 +79,8 @@ class client_core : public std::enable_shared_from_this<client_core> {
 
     /// Ends the pause of recovery, if there is one.
     void retry_now();
+    /// Goes to the next host if it is connected to `host`, which another client has found silent.
+    void leave_host(std::string_view host);
     void close(operation_id operation, close_callback done);
     /// The `close_outcome` of the last connection.
     failure close_failure() const;
@@ -153,6 +155,7 @@ class client_core : public std::enable_shared_from_this<client_core> {
     loops<client_core> loops_;
 
     std::shared_ptr<session> session_;
+    std::shared_ptr<confirm_watch> confirm_watch_; ///< null unless it may leave a silent node
     client_requests requests_;
     std::map<member_id, member<publisher_core>> publishers_;
     std::map<member_id, member<consumer_core>> consumers_;
