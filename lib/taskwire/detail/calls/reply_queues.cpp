@@ -31,6 +31,14 @@ struct reply_queues::entry : address {
         if (channel)
             std::exchange(channel, nullptr)->release();
     }
+    /// The broker may still believe in the consumer of a lost connection, and would give it every
+    /// second reply. So each subscription outranks the earlier ones.
+    consumer_request next_subscription() {
+        consumer_request result{name, reply_consuming};
+        if (const std::int32_t priority = subscription_count++; priority > 0)
+            result.arguments.append("x-priority", priority);
+        return result;
+    }
     template <class Method>
     void request(const Method& method, close_callback done) const {
         channel->request(
@@ -48,6 +56,7 @@ struct reply_queues::entry : address {
     bool may_exist = false;
     bool may_lack_replicas = false; ///< a quorum queue whose declaration met an outage
     bool is_given_up = false;
+    std::int32_t subscription_count = 0;
     int deletion_count = 0;
     time_point unavailable_from = never;
     time_point retry_at{};
@@ -208,8 +217,7 @@ void reply_queues::on_declared(const entry_ptr& queue, const failure& fault) {
         queue->unavailable_from = never;
         return remove(queue);
     }
-    queue->consumer = std::make_shared<consumer_core>(
-        client_->queue(), consumer_request{queue->name, reply_consuming});
+    queue->consumer = std::make_shared<consumer_core>(client_->queue(), queue->next_subscription());
     queue->consumer->start(queue->channel, 0, deferred(&reply_queues::on_subscribed, queue));
 }
 
