@@ -367,7 +367,7 @@ int run_move(const invocation& call) {
     std::optional<connection_pool> other_broker;
     if (options.has_target_broker())
         other_broker.emplace(session.executor(), resolve(options.target, call.command, "--to-url"),
-                             options.target.url_file, session.log());
+                             options.target, session.log());
     move_target target(session, other_broker ? *other_broker : session.pool(), options.to,
                        options.checks);
     mover tasks(session, options, target);

@@ -32,7 +32,7 @@ producer::producer(asio::io_context& io, const producer_options& options, const 
       context_(make_advice_context(says.tool(), to, options.queue)),
       io_(io),
       strand_(asio::make_strand(asio::any_io_executor{io_.get_executor()})),
-      pool_(strand_, to, options.shared.url_file, says),
+      pool_(strand_, to, options.shared, says),
       signals_(strand_),
       changed_(strand_),
       progress_(strand_, says),

@@ -9,7 +9,7 @@ namespace taskwire::tools::worker {
 connections::connections(const strand& executor, const connect_options& target,
                          const worker_options& options, const scheduling::scheduler& tasks,
                          reporter& log)
-    : connection_pool(executor, target, options.shared.url_file, log),
+    : connection_pool(executor, target, options.shared, log),
       tasks_(tasks),
       may_overflow_(std::ranges::any_of(options.queues, [&target](const queue_choice& each) {
           constexpr std::size_t refusal_size_max = 140; // without the queue's name and the vhost

@@ -91,7 +91,7 @@ session::session(const invocation& call, const shared_options& shared, connect_o
     : broker_(std::move(broker)),
       console_(call.tool, shared, broker_, log_format),
       strand_(asio::make_strand(asio::any_io_executor(console_.io.get_executor()))),
-      pool_(strand_, broker_, shared.url_file, console_.says) {}
+      pool_(strand_, broker_, shared, console_.says) {}
 
 int session::run_event_loop(asio::awaitable<int> work, const std::function<void()>& clean_up) {
     int exit_status = 0;

@@ -2,6 +2,7 @@
 
 #include <common/io/escalate.hpp>
 #include <queues/broker/errors.hpp>
+#include <queues/broker/hang_up_retries.hpp>
 
 #include <asio/bind_cancellation_slot.hpp>
 #include <asio/co_spawn.hpp>
@@ -47,11 +48,13 @@ constexpr std::array name_suffixes{"",           " (replies)",   " (copies)",
 } // namespace
 
 connection_pool::connection_pool(const strand& executor, connect_options broker_options,
-                                 std::string url_file, reporter& log)
+                                 const shared_options& shared, reporter& log)
     : strand_(executor),
       broker_(std::move(broker_options)),
       log_(log),
-      credentials_(broker_, std::move(url_file), log),
+      fails_at_once_(shared.reconnect &&
+                     shared.reconnect->at_most == std::chrono::milliseconds::zero()),
+      credentials_(broker_, shared.url_file, log),
       credentials_timer_(executor),
       idle_timer_(executor) {}
 
@@ -109,11 +112,16 @@ asio::awaitable<void> connection_pool::connect_or_share(purpose use, sharing rul
     slot& own_slot = slot_of(use);
     const bool retries_by_itself =
         recovery != nullptr && recovery->recovery.start_for != std::chrono::milliseconds::zero();
+    // With an open connection, the alternative to a retry is not to fail, but to share it.
+    const bool retries_hang_ups = !retries_by_itself && (!fails_at_once_ || find_host(use));
     wake_up pause(strand_);
     for (int count = 1;; ++count) {
         const auto attempt = std::make_shared<pooled_connection>();
         try {
-            co_await connect(use, attempt, recovery);
+            if (retries_hang_ups)
+                co_await connect_despite_hang_ups(use, attempt, recovery);
+            else
+                co_await connect(use, attempt, recovery);
             own_slot.connection = attempt;
             own_slot.shares_until.reset();
             watch_credentials();
@@ -161,6 +169,24 @@ asio::awaitable<table> connection_pool::server_properties() {
     }
     table result = co_await source.server_properties();
     co_return result;
+}
+
+asio::awaitable<void> connection_pool::connect_despite_hang_ups(purpose use, connection_ptr attempt,
+                                                                const client_options* recovery) {
+    hang_up_retries retries;
+    wake_up timer(strand_);
+    for (;;) {
+        std::optional<std::chrono::milliseconds> pause;
+        try {
+            co_await connect(use, attempt, recovery);
+            co_return;
+        } catch (const error& fault) {
+            pause = retries.on_failure(fault.code(), clock::now());
+            if (!pause)
+                throw;
+        }
+        co_await timer.wait_for(*pause);
+    }
 }
 
 asio::awaitable<void> connection_pool::connect(purpose use, connection_ptr attempt,

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <common/cli/shared_options.hpp>
 #include <common/console/reporter.hpp>
 #include <common/io/alarm_clock.hpp>
 #include <common/io/async_mutex.hpp>
@@ -47,9 +48,9 @@ class connection_pool {
     /// well within this time, even on a busy broker.
     static constexpr std::chrono::seconds answer_time_max{10};
 
-    /// `url_file`: where to look for new credentials; may be "".
-    connection_pool(const strand& executor, connect_options broker_options, std::string url_file,
-                    reporter& log);
+    /// Of `shared`, the pool uses --url-file for new credentials, and --reconnect.
+    connection_pool(const strand& executor, connect_options broker_options,
+                    const shared_options& shared, reporter& log);
     connection_pool(const connection_pool&) = delete;
     connection_pool& operator=(const connection_pool&) = delete;
     ~connection_pool() = default;
@@ -78,6 +79,8 @@ class connection_pool {
 
     /// True if `use` shares the connection of another purpose.
     bool is_sharing(purpose use) const { return slot_of(use).shares_until.has_value(); }
+    /// True if the broker has refused the last connection for `use` because of a connection limit.
+    bool has_met_limit(purpose use) const { return slot_of(use).has_met_limit; }
     /// True if connection_for() would return this connection at once.
     bool is_current(purpose use, const connection_ptr& connection) const;
     bool is_blocked(purpose use) const;
@@ -140,10 +143,11 @@ class connection_pool {
 
     slot& slot_of(purpose use) { return slots_.at(static_cast<std::size_t>(use)); }
     const slot& slot_of(purpose use) const { return slots_.at(static_cast<std::size_t>(use)); }
-    /// In connect_or_share(), connect() and log_in(), `recovery` is null for a connection that does
-    /// not recover.
+    /// In these four functions, `recovery` is null for a connection that does not recover.
     asio::awaitable<void> connect_or_share(purpose use, sharing rule,
                                            const client_options* recovery);
+    asio::awaitable<void> connect_despite_hang_ups(purpose use, connection_ptr attempt,
+                                                   const client_options* recovery);
     asio::awaitable<void> connect(purpose use, connection_ptr attempt,
                                   const client_options* recovery);
     asio::awaitable<void> log_in(purpose use, connection_ptr attempt,
@@ -161,6 +165,7 @@ class connection_pool {
     connect_options broker_;
     std::string latest_host_;
     reporter& log_;
+    bool fails_at_once_; // --reconnect no
     credential_store credentials_;
     alarm_clock credentials_timer_;
     bool is_renewing_ = false;
