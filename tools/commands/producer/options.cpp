@@ -88,7 +88,8 @@ option_group delivery_options(producer_options& out, raw_options& raw) {
          {"--confirm-timeout", takes::time(out.confirm_timeout, parse_positive_duration),
           "How long to wait for a confirm",
           "After that, the outcome of the task is unknown. Keep it above twice --heartbeat, so "
-          "that tasks are published again if a host dies silently."},
+          "that tasks are published again if a host dies silently. With several URLs, the "
+          "producer tries the next host if nothing is confirmed for half of this time."},
          {"--stop-on-error", takes::nothing(raw.stop_on_error),
           "Stop at the first task that is refused"},
          {"--max-errors", takes::number(out.errors_max), "Stop after N tasks have been refused"},

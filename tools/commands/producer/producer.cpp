@@ -140,9 +140,13 @@ client_options producer::make_client_options() {
     result.recovery.reconnect_for = reconnect.at_most;
     if (!options_.shared.reconnect)
         result.recovery.start_for = std::chrono::milliseconds::zero();
+    result.leave_silent_node = true;
     result.on_event = [this](const any_client_event& event) {
-        if (std::holds_alternative<client_event::lost>(event))
+        if (const auto* lost = std::get_if<client_event::lost>(&event)) {
             blocked_ = false; // the broker tells the next connection again
+            if (results_ && !shares_connection() && lost->why.code == errc::confirms_missed)
+                results_->replies().leave_host(lost->why.endpoint);
+        }
         if (shares_connection())
             results_->replies().on_event(event);
         if (!shares_connection() || link_ != link_state::released)

@@ -62,6 +62,11 @@ void reply_consumer::on_event(const any_client_event& event) {
     watch_.on_event(event);
 }
 
+void reply_consumer::leave_host(std::string_view host) const {
+    if (client_)
+        client_.shared().core()->leave_host(host);
+}
+
 std::string reply_consumer::describe_outage() const {
     if (handlers_.is_awaited_up_to(queues_->last_stranded_call()))
         return "the node of the reply queue was down" + unavailable_answer_;

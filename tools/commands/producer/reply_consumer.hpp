@@ -60,6 +60,9 @@ class reply_consumer {
     bool shares_connection() const { return pool_.is_sharing(purpose::replies); }
     /// While the connection is shared, the publisher must pass the connection's events here.
     void on_event(const any_client_event& event);
+    /// Follows the publisher away from a node that confirms nothing, because no reply would arrive
+    /// there either.
+    void leave_host(std::string_view host) const;
     /// Starts to log outages of this connection. Until this call, only the publisher logs outages.
     void report_outages() { watch_.set_quiet(false); }
     /// The connection, for requests to the broker. It is valid after open().

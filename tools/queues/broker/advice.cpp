@@ -296,6 +296,11 @@ advice on_our_code(errc code, std::string_view text, const advice_context& conte
     case errc::heartbeat_missed:
         return {fmt::format("the broker at {} has been silent for two heartbeats", context.hosts),
                 "check the network between this machine and the broker", exit_code::unavailable};
+    case errc::confirms_missed:
+        return {fmt::format("the node at {} confirms nothing, and may be cut off from its cluster",
+                            context.hosts),
+                "see rabbitmqctl cluster_status, or raise --confirm-timeout if it is only slow",
+                exit_code::unavailable};
     case errc::connection_lost:
         return {fmt::format("the connection to {} was lost", context.hosts),
                 "check the broker's log", exit_code::unavailable};
