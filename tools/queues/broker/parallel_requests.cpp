@@ -54,12 +54,12 @@ asio::awaitable<bool> request_in_parallel(control_channel& control, std::vector<
     co_return !has_failed;
 }
 
-asio::awaitable<queue_answers>
-survey_in_parallel(control_channel& control, std::vector<std::string> queues, bool needs_proof) {
+asio::awaitable<queue_answers> survey_in_parallel(control_channel& control,
+                                                  std::vector<std::string> queues, proof demand) {
     queue_answers answers;
     const queue_request ask = [&](side_channel channel, std::string name) -> asio::awaitable<bool> {
         const auto timeout_at = std::chrono::steady_clock::now() + connection_pool::answer_time_max;
-        const queue_answer answer = co_await survey(channel, name, needs_proof);
+        const queue_answer answer = co_await survey(channel, name, demand);
         const bool is_known = !std::holds_alternative<no_count>(answer);
         // A timeout is recorded, so that the caller does not wait for this queue again.
         if (is_known || std::chrono::steady_clock::now() >= timeout_at)

@@ -27,7 +27,7 @@ inline bool is_missing_in(const queue_answers& answers, const std::string& queue
 
 /// Runs survey() for each queue. The result has only queues that were counted, are missing, or have
 /// timed out.
-asio::awaitable<queue_answers>
-survey_in_parallel(control_channel& control, std::vector<std::string> queues, bool needs_proof);
+asio::awaitable<queue_answers> survey_in_parallel(control_channel& control,
+                                                  std::vector<std::string> queues, proof demand);
 
 } // namespace taskwire::tools

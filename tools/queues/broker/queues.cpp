@@ -209,15 +209,17 @@ asio::awaitable<void> bind_queue(client on, std::string queue, std::vector<bindi
 
 namespace {
 
-queue_answer explain(const error& fault, const std::string& queue, bool is_zero,
-                     const connect_options& to) {
+/// `unproven` has the counts of the declaration if it was their proof that has failed.
+queue_answer explain(const error& fault, const std::string& queue,
+                     const std::optional<queue_counts>& unproven, const connect_options& to) {
+    const bool is_zero = unproven.has_value();
     if (is_missing(fault))
         return no_such_queue{};
-    // The leader refuses basic.get if the queue has a single active consumer, which it has not.
+    // The leader refuses basic.get if the queue is declared with x-single-active-consumer.
     if (is_zero && fault.code() == reply_code::resource_locked)
-        return queue_counts{0, 0, true};
+        return queue_counts{0, unproven->consumers, true};
     if (is_zero && fault.code() == reply_code::access_refused)
-        return queue_counts{0, 0, false};
+        return queue_counts{0, unproven->consumers, false};
     if (is_zero && fault.code() == reply_code::not_implemented) // only streams lack basic.get
         return no_count{
             fmt::format("'{}' is a stream; tasks need a quorum or a classic queue", queue)};
@@ -255,24 +257,26 @@ asio::awaitable<void> require_leader(side_channel on, std::string queue) {
     }
 }
 
-asio::awaitable<queue_answer> survey(side_channel on, std::string queue, bool needs_proof) {
+asio::awaitable<queue_answer> survey(side_channel on, std::string queue, proof demand) {
     if (queue.size() > short_string_size_max)
         co_return no_such_queue{};
     std::optional<error> fault;
-    bool is_zero = false;
+    std::optional<queue_counts> unproven;
     try {
         queue_counts counts = co_await read_queue_counts(on, queue);
-        counts.is_proven = needs_proof;
-        is_zero = needs_proof && may_lack_leader(counts);
-        if (is_zero)
+        counts.is_proven = demand != proof::none;
+        if (counts.is_proven &&
+            (demand == proof::always ? counts.ready == 0 : may_lack_leader(counts))) {
+            unproven = counts;
             counts.ready = co_await on.count_by_leader(queue);
+        }
         co_return counts;
     } catch (const error& thrown) {
         fault.emplace(thrown);
     }
-    if (fault->code() == reply_code::access_refused && !is_zero)
+    if (fault->code() == reply_code::access_refused && !unproven)
         throw *fault;
-    co_return explain(*fault, queue, is_zero, on.broker());
+    co_return explain(*fault, queue, unproven, on.broker());
 }
 
 } // namespace taskwire::tools

@@ -86,11 +86,21 @@ struct no_count {
 
 using queue_answer = std::variant<queue_counts, no_such_queue, no_count>;
 
+/// When a count of no ready messages is verified with a basic.get.
+enum class proof {
+    none,
+    without_consumers, // see may_lack_leader
+    /// Also with consumers, because a former leader that is cut off from the majority repeats its
+    /// last counts. The basic.get can take a message that is on its way to a consumer.
+    always,
+};
+
 /// Asks how many messages a queue has, and believes a zero only if the queue's leader gives it. Who
 /// deletes a queue or ends because it is empty has to ask here. A question may cost the connection
-/// on which it is asked, when the queue has no leader. Without `needs_proof` any zero is believed.
+/// on which it is asked, when the queue has no leader.
 /// *Errors*: throws taskwire::error if the user may not even ask; all others are answers.
-asio::awaitable<queue_answer> survey(side_channel on, std::string queue, bool needs_proof = true);
+asio::awaitable<queue_answer> survey(side_channel on, std::string queue,
+                                     proof demand = proof::without_consumers);
 
 /// Throws unless the queue exists, may be read, and has a leader that answers.
 asio::awaitable<void> require_leader(side_channel on, std::string queue);

@@ -23,10 +23,12 @@ enum class queue_state { available, missing, unavailable, forbidden };
 /// missing reports zeros, and only basic.get shows whether the queue is really empty. The drawback
 /// is that basic.get can fetch a task that is just arriving.
 enum class rigor {
-    light,      // counts of zero are not verified
-    usual,      // zeros are verified with basic.get, unless workers are active
-    proven,     // all zeros are verified, and the retry queues of round_delays() are tried
-    exhaustive, // like proven, and queues that were missing are checked again
+    light,  // counts of zero are not verified
+    usual,  // zeros are verified with basic.get, unless workers are active
+    proven, // all zeros are verified, and the retry queues of round_delays() are tried
+    /// Like proven, and queues that were missing are checked again. An empty work queue is verified
+    /// even if it has consumers; see proof::always.
+    exhaustive,
 };
 
 /// The best source that the names of a queue's retry and lease queues have come from.

@@ -143,7 +143,7 @@ asio::awaitable<std::vector<std::string>> status_reader::find_all_queues() {
         return listing_.lacks_queue(name) || refusals_.find(name, clock::now()) != nullptr;
     });
     if (counted.size() >= many)
-        answers_ = co_await survey_in_parallel(control_, counted, false);
+        answers_ = co_await survey_in_parallel(control_, counted, proof::none);
     co_return result;
 }
 

@@ -97,13 +97,12 @@ class status_reader {
     asio::awaitable<void> count_other_tasks(queue_status& status, rigor effort);
     std::set<std::string> timer_queues_of(const queue_status& status, bool guesses);
     /// Returns the total of the ready tasks in `queues`, and adds the queues that exist to `found`.
-    asio::awaitable<count> count_all(std::set<std::string> queues, bool needs_proof,
+    asio::awaitable<count> count_all(std::set<std::string> queues, proof demand,
                                      queue_status& status, queue_lengths& found);
-    /// Reads the counts of one queue. With `needs_proof`, a zero is accepted only if the queue's
-    /// leader confirms it.
-    asio::awaitable<queue_answer> ask_for(std::string queue, bool needs_proof);
+    /// Reads the counts of one queue.
+    asio::awaitable<queue_answer> ask_for(std::string queue, proof demand);
     /// Asks in parallel about the queues that may be missing, and keeps the answers for ask_for().
-    asio::awaitable<void> ask_ahead(std::set<std::string> queues, bool needs_proof);
+    asio::awaitable<void> ask_ahead(std::set<std::string> queues, proof demand);
     bool is_known_as_missing(const std::string& name) const;
     advice advise_on(const error& fault, const std::string& queue) const;
 

@@ -22,6 +22,12 @@ bool is_vouched_for(const queue_status& status) {
            });
 }
 
+/// `is_doubtful` decides for rigor::usual.
+proof proof_for(rigor effort, bool is_doubtful) {
+    const bool is_needed = effort == rigor::usual ? is_doubtful : effort != rigor::light;
+    return is_needed ? proof::without_consumers : proof::none;
+}
+
 } // namespace
 
 asio::awaitable<void> status_reader::count_ready_tasks(queue_status& status, rigor effort) {
@@ -31,10 +37,10 @@ asio::awaitable<void> status_reader::count_ready_tasks(queue_status& status, rig
     refusals_.suspect(status.queue); // the work queue should exist, so check again soon
     if (!status.workers.empty() && histories_[status.queue].names < name_source::workers)
         refusals_.erase(status.queue); // the first worker has created the queue
-    const bool needs_proof =
-        effort == rigor::usual ? !is_vouched_for(status) : effort != rigor::light;
+    const proof demand =
+        effort == rigor::exhaustive ? proof::always : proof_for(effort, !is_vouched_for(status));
     try {
-        const queue_answer answer = co_await ask_for(status.queue, needs_proof);
+        const queue_answer answer = co_await ask_for(status.queue, demand);
         if (const auto* counts = std::get_if<queue_counts>(&answer)) {
             status.ready = counts->ready;
             status.consumers = counts->consumers;
@@ -78,7 +84,7 @@ asio::awaitable<void> status_reader::count_other_tasks(queue_status& status, rig
     // While workers are active, tasks keep arriving in the retry and failed queues, and basic.get
     // could fetch one. So rigor::usual verifies zeros only if there is no worker or consumer.
     const bool is_quiet = status.consumers == 0U && status.workers.empty();
-    const bool needs_proof = effort == rigor::usual ? is_quiet : effort != rigor::light;
+    const proof demand = proof_for(effort, is_quiet);
     history& known = histories_[status.queue];
     known.failed_queues.insert(failed_queue_for(status.queue));
     const bool guesses =
@@ -86,10 +92,9 @@ asio::awaitable<void> status_reader::count_other_tasks(queue_status& status, rig
     const std::set<std::string> timers = timer_queues_of(status, guesses);
     std::set<std::string> all = known.failed_queues;
     all.insert(timers.begin(), timers.end());
-    co_await ask_ahead(all, needs_proof);
-    status.failed =
-        co_await count_all(known.failed_queues, needs_proof, status, status.failed_queues);
-    status.waiting = co_await count_all(timers, needs_proof, status, status.retry_queues);
+    co_await ask_ahead(all, demand);
+    status.failed = co_await count_all(known.failed_queues, demand, status, status.failed_queues);
+    status.waiting = co_await count_all(timers, demand, status, status.retry_queues);
     for (const auto& each : status.retry_queues)
         known.timer_queues.insert(each.first);
     if (guesses && status.waiting) {
@@ -105,13 +110,13 @@ asio::awaitable<void> status_reader::count_other_tasks(queue_status& status, rig
     status.names = api_ ? name_source::listing : known.names;
 }
 
-asio::awaitable<count> status_reader::count_all(std::set<std::string> queues, bool needs_proof,
+asio::awaitable<count> status_reader::count_all(std::set<std::string> queues, proof demand,
                                                 queue_status& status, queue_lengths& found) {
     std::uint64_t total = 0;
     for (const std::string& name : queues) {
         queue_answer answer;
         try {
-            answer = co_await ask_for(name, needs_proof);
+            answer = co_await ask_for(name, demand);
         } catch (const error& fault) {
             answer = no_count{advise_on(fault, name).problem};
         }
@@ -128,7 +133,7 @@ asio::awaitable<count> status_reader::count_all(std::set<std::string> queues, bo
 }
 
 asio::awaitable<std::set<std::string>> status_reader::drop_missing(std::set<std::string> queues) {
-    co_await ask_ahead(queues, false);
+    co_await ask_ahead(queues, proof::none);
     std::erase_if(queues, [this](const std::string& name) {
         return is_known_as_missing(name) || is_missing_in(answers_, name);
     });
@@ -136,7 +141,7 @@ asio::awaitable<std::set<std::string>> status_reader::drop_missing(std::set<std:
     co_return queues;
 }
 
-asio::awaitable<void> status_reader::ask_ahead(std::set<std::string> queues, bool needs_proof) {
+asio::awaitable<void> status_reader::ask_ahead(std::set<std::string> queues, proof demand) {
     std::vector<std::string> unknown;
     for (const std::string& name : queues) {
         if (is_known_as_missing(name) || answers_.contains(name))
@@ -146,11 +151,11 @@ asio::awaitable<void> status_reader::ask_ahead(std::set<std::string> queues, boo
         if (!seen_queues_.contains(name))
             unknown.push_back(name);
     }
-    queue_answers found = co_await survey_in_parallel(control_, unknown, needs_proof);
+    queue_answers found = co_await survey_in_parallel(control_, unknown, demand);
     answers_.merge(found);
 }
 
-asio::awaitable<queue_answer> status_reader::ask_for(std::string queue, bool needs_proof) {
+asio::awaitable<queue_answer> status_reader::ask_for(std::string queue, proof demand) {
     queue_answer answer = no_such_queue{};
     if (is_known_as_missing(queue))
         co_return answer;
@@ -159,8 +164,8 @@ asio::awaitable<queue_answer> status_reader::ask_for(std::string queue, bool nee
     try {
         if (answers_.contains(queue))
             answer = answers_.extract(queue).mapped();
-        else if (needs_proof)
-            answer = co_await survey(control_, queue);
+        else if (demand != proof::none)
+            answer = co_await survey(control_, queue, demand);
         else {
             const auto counts = co_await read_counts(control_, queue);
             if (counts)

@@ -31,7 +31,7 @@ class queue_counter {
     /// Counts a queue's messages, and trusts a zero only from the leader; see tools::survey.
     asio::awaitable<queue_answer> survey(std::string queue);
     asio::awaitable<queue_answers> survey_in_parallel(const std::vector<std::string>& queues) {
-        return tools::survey_in_parallel(pool_.control(), queues, false);
+        return tools::survey_in_parallel(pool_.control(), queues, proof::none);
     }
     /// Keeps the queue from expiring: sends a basic.get, which restarts the timer of an `expires`
     /// policy.
