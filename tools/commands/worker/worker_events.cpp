@@ -122,6 +122,7 @@ void worker::on_channel_shortage(const error& refusal) {
                                     ? parse_refusal(*refusal.reason()).limit.value_or(needed)
                                     : needed;
     counter_.release();
+    std::ranges::for_each(limits_, &shared_limit::release_optional_channel);
     if (limit < needed + roll_calls_.size() || over_.has_made_room() || !watch_.is_connected())
         roll_calls_.give_up_channels(scheduling::saturating_sub(limit, needed));
     if (over_.has_made_room())

@@ -152,7 +152,8 @@ option_group outage_options(worker_options& out) {
         {{"--on-lost", takes::either("WHAT", out.kills_on_lost, {{"kill", true}, {"keep", false}}),
           "What happens to running commands when the connection is lost",
           "keep lets them finish and acknowledges their tasks on redelivery, which requires a "
-          "message id. kill terminates them."},
+          "message id. kill terminates them. This also applies when the permits of "
+          "--shared-jobs cannot be verified for 60s."},
          {"--on-cancel",
           takes::either("WHAT", out.when_cancelled,
                         {{"retry", on_cancel::consume_again}, {"stop", on_cancel::end}}),

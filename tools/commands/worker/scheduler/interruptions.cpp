@@ -36,6 +36,13 @@ void scheduler::void_claims(const std::function<bool(const origin&)>& are_lost,
     }
 }
 
+void scheduler::requeue_claim(task& held_task) {
+    if (const auto task_claim = std::exchange(held_task.claim, std::nullopt)) {
+        end_lease(held_task, leases::aim::end); // the lease does not hold the task yet
+        settle(*task_claim, true);
+    }
+}
+
 /// The task keeps running if the worker will recognize its redelivery, unless --on-lost is kill.
 void scheduler::on_claim_lost(task& held_task) {
     const bool may_go_on = !options_.kills_on_loss && held_task.facts.identity.is_certain();
@@ -100,11 +107,9 @@ void scheduler::free_spared_channel(time_point now) {
         return;
     for (const delivery_number number : held) {
         task& each = tasks_.at(number);
-        if (const auto task_claim = std::exchange(each.claim, std::nullopt)) {
-            history_.on_channel_lost(task_claim->from, now);
-            end_lease(each, leases::aim::end); // the lease does not hold the task yet
-            settle(*task_claim, true);
-        }
+        if (each.claim)
+            history_.on_channel_lost(each.claim->from, now);
+        requeue_claim(each);
         each.is_active() ? on_claim_lost(each) : remove(each);
     }
     update();
@@ -123,6 +128,20 @@ void scheduler::on_disconnected(time_point now) {
     is_connected_ = false;
     history_.on_disconnected(now);
     void_claims([](const origin&) { return true; }, [this](task& each) { on_claim_lost(each); });
+    update();
+}
+
+/// The tasks are not handed back as copies. The majority redelivers the originals, and a copy would
+/// join them when the partition ends.
+void scheduler::on_permits_lost(time_point now) {
+    now_ = now;
+    const auto must_end = [this](const task& each) {
+        return options_.kills_on_loss && each.is<state::running>() && !each.abandoned_as;
+    };
+    for (const delivery_number number : find(must_end)) {
+        requeue_claim(tasks_.at(number));
+        on_claim_lost(tasks_.at(number));
+    }
     update();
 }
 

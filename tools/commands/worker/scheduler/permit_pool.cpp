@@ -118,6 +118,10 @@ std::uint64_t permit_pool::count_free(time_point time) const {
         std::ranges::count_if(permits_, [time](const permit& each) { return each.is_free(time); }));
 }
 
+bool permit_pool::has_running_commands() const {
+    return !limit_.is_rate() && std::ranges::count(permits_, never, &permit::free_at) > 0;
+}
+
 std::uint64_t permit_pool::room(time_point now) const {
     return now < trusted_until_ ? count_free(now + rate_limiter::lead) : 0;
 }

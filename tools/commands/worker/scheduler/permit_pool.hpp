@@ -102,6 +102,8 @@ class permit_pool {
     const permit_limit& limit() const { return limit_; }
     /// True if the worker has a task and a slot for it, but all permits are taken.
     bool is_reached() const { return is_reached_; }
+    /// True if a permit is occupied until its run ends, which is never so under a rate.
+    bool has_running_commands() const;
     /// When the period of the last start ends.
     time_point occupied_until() const { return occupied_until_; }
 

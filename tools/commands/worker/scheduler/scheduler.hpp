@@ -117,6 +117,9 @@ class scheduler {
     /// `has_unlimited_timeout`: this broker lets consumers extend their timeout without limit.
     void on_connected(bool has_unlimited_timeout, time_point now);
     void on_disconnected(time_point now);
+    /// The permits of --shared-jobs are presumed lost. With --on-lost kill, the running tasks are
+    /// terminated and requeued.
+    void on_permits_lost(time_point now);
     /// The connection will not come back.
     void on_connection_ended(time_point now);
     /// Returns the id of a task that was running on that channel; "" if there was none.
@@ -285,6 +288,7 @@ class scheduler {
     void void_claim(task& held_task);
     void void_claims(const std::function<bool(const origin&)>& are_lost,
                      const std::function<void(task&)>& on_active);
+    void requeue_claim(task& held_task);
     void on_claim_lost(task& held_task);
     void fetch_redeliveries();
     void abandon(task& held_task, task_outcome outcome);

@@ -37,6 +37,11 @@ permit_client::permit_client(connections& pool, settings options)
 asio::awaitable<std::uint64_t> permit_client::execute(scheduling::permit_request request) {
     using request_kind = scheduling::permit_request::kind;
     std::uint64_t answer = 0;
+    if (request.type == request_kind::count && should_stop_sharing()) {
+        channel_ = {};
+        co_await prepare();
+        is_prepared_ = false;
+    }
     switch (request.type) {
     case request_kind::restore:
         co_await restore(request.count);
@@ -83,6 +88,7 @@ asio::awaitable<void> permit_client::prepare() {
             co_await connect();
         co_await replace_channel();
     }
+    co_await open_check_channel();
     co_await declare(options_.queues.permits);
     co_await declare(options_.queues.line);
     if (options_.records_starts)
@@ -92,6 +98,7 @@ asio::awaitable<void> permit_client::prepare() {
 
 asio::awaitable<void> permit_client::connect() {
     permits_.clear();
+    check_channel_ = {};
     connection_ = co_await pool_.connection_for(purpose::permits);
     if (!uses_main())
         connection_->plain.wait_closed(
@@ -102,6 +109,27 @@ asio::awaitable<void> permit_client::replace_channel() {
     permits_.clear();
     place_in_line_ = {};
     channel_ = co_await connection_->open_channel();
+}
+
+/// This precedes the first permit, because the broker closes a connection that exceeds a limit on
+/// channels, and that would free the permits.
+asio::awaitable<void> permit_client::open_check_channel() {
+    if (!can_verify() || (check_channel_ && !check_channel_.reason()))
+        co_return;
+    try {
+        check_channel_ = co_await connection_->open_channel();
+    } catch (const error& fault) {
+        if (fault.code() != errc::channels_exhausted)
+            throw;
+        pool_.make_room(fault);
+    }
+}
+
+/// True if the permits use the main connection only because of an earlier outage. They can move
+/// while the worker holds none.
+bool permit_client::should_stop_sharing() const {
+    return uses_main() && permits_.empty() && !pool_.has_met_limit(purpose::permits) &&
+           !pool_.is_current(purpose::permits, connection_);
 }
 
 /// Once the broker has refused further consumers on the channel, each new consumer gets a channel
@@ -162,6 +190,24 @@ asio::awaitable<void> permit_client::renew() {
 }
 
 // --- permits
+
+/// A basic.get goes through the queue's log, whereas a former leader still answers a passive
+/// declaration. It takes no message of a roll call, because the consumers leave none in the queue.
+/// Source: RabbitMQ 3.10 to 4.3, rabbit_fifo_client.erl, dequeue.
+asio::awaitable<bool> permit_client::verify() {
+    if (permits_.empty())
+        co_return false;
+    try {
+        co_await open_check_channel();
+        const channel checked = check_channel_;
+        const spec::basic::get request{.queue = queue(), .no_ack = true};
+        if (checked)
+            co_await checked.request(request);
+        co_return true;
+    } catch (const error&) { // the loss of the connection is reported to on_lost
+        co_return false;
+    }
+}
 
 asio::awaitable<void> permit_client::hold(std::uint64_t permit_count) {
     while (permits_.size() > permit_count) {

@@ -27,6 +27,7 @@ class permit_client {
     struct settings {
         limit_queues queues;
         bool records_starts = false;
+        bool verifies_permits = false;
         bool must_exist = false;
         /// Called when the broker has ended a consumer, or the connection is lost.
         std::function<void(const error&)> on_lost;
@@ -48,6 +49,12 @@ class permit_client {
     asio::awaitable<std::uint64_t> count_starts();
     /// Finds out whether the user may record starts. Call prepare() first.
     asio::awaitable<publish_outcome> try_publishing();
+    /// False if a limit on channels leaves none for verify().
+    bool can_verify() const { return options_.verifies_permits && !pool_.is_short_of_channels(); }
+    /// Returns true if the leader of the permits' queue has answered, and false after any error.
+    /// It may run beside another request.
+    asio::awaitable<bool> verify();
+    void release_optional_channel() { check_channel_ = {}; }
     /// Frees all permits, and ends the request in flight.
     void close();
 
@@ -60,6 +67,8 @@ class permit_client {
     asio::awaitable<void> restore(std::uint64_t permit_count);
     asio::awaitable<void> connect();
     asio::awaitable<void> replace_channel();
+    asio::awaitable<void> open_check_channel();
+    bool should_stop_sharing() const;
     asio::awaitable<consumer> subscribe(std::string name);
     asio::awaitable<void> declare(planned_queue plan);
     asio::awaitable<void> renew();
@@ -78,7 +87,8 @@ class permit_client {
     control_channel& control_;
     settings options_;
     connection_ptr connection_; // null before the first request
-    channel channel_;           // for all requests and consumers
+    channel channel_;           // for the consumers, and all requests but verify()
+    channel check_channel_;     // for verify(), whose timeout closes its channel
     bool is_prepared_ = false;  // prepare() has run since the last restore()
     bool has_consumer_limit_ = false;
     std::map<std::uint64_t, consumer> permits_; // by serial number, so the newest is last

@@ -29,8 +29,10 @@ shared_limit::shared_limit(const service_context& context, scheduling::permit_po
       client_(context.pool,
               {.queues = plan_limit_queues(context.options.limit_name, pool.limit().is_rate()),
                .records_starts = pool.limit().records_starts(),
+               .verifies_permits = !pool.limit().is_rate(),
                .must_exist = context.options.shared.must_exist,
                .on_lost = [this](const error& fault) { on_failure(fault); }}),
+      check_pause_(context.executor),
       recorded_(context.executor),
       record_pause_(context.executor) {}
 
@@ -57,6 +59,8 @@ asio::awaitable<void> shared_limit::prepare() {
 asio::awaitable<void> shared_limit::run() {
     if (pool_.limit().records_starts())
         asio::co_spawn(context_.executor, keep_records(), escalate);
+    if (!pool_.limit().is_rate())
+        asio::co_spawn(context_.executor, watch_permits(), escalate);
     while (!is_stopped()) {
         const auto request = pool_.next_request(clock::now());
         if (!request) {
@@ -81,6 +85,9 @@ asio::awaitable<void> shared_limit::run() {
 void shared_limit::on_scheduled() {
     if (pool_.request_at() < wakes_at_)
         wake();
+    check_.update(pool_.has_running_commands() && client_.can_verify(), clock::now());
+    if (check_.due_at() != scheduling::never && std::exchange(is_check_idle_, false))
+        check_pause_.now();
     if (std::exchange(occupied_until_, pool_.occupied_until()) != pool_.occupied_until())
         record_pause_.now();
     if (!is_reached() || std::exchange(has_waited_, true))
@@ -93,6 +100,43 @@ void shared_limit::on_scheduled() {
             " until an earlier start expires, which takes up to {} unless the rate was slower then",
             format_duration(std::chrono::floor<std::chrono::milliseconds>(pool_.limit().period)));
     context_.log.info(text);
+}
+
+// --- the permits of running commands, which a partition can take away unnoticed
+
+asio::awaitable<void> shared_limit::watch_permits() {
+    while (!is_stopped()) {
+        if (check_.take_expiry(clock::now()))
+            on_permits_lost();
+        if (clock::now() >= check_.due_at()) {
+            check_.on_asked(clock::now());
+            if (!std::exchange(is_verifying_, true))
+                asio::co_spawn(context_.executor, verify_permits(), escalate);
+        }
+        is_check_idle_ = check_.due_at() == scheduling::never;
+        co_await check_pause_.wait_until(std::min(check_.due_at(), check_.expires_at()));
+    }
+}
+
+asio::awaitable<void> shared_limit::verify_permits() {
+    const bool is_answered = co_await client_.verify();
+    is_verifying_ = false;
+    if (is_answered)
+        check_.on_answer();
+}
+
+/// As after any failure, no task starts until the pool has restored its permits.
+void shared_limit::on_permits_lost() {
+    const std::string silence = fmt::format("queue '{}' has not answered for {}", client_.queue(),
+                                            spell_duration(scheduling::permit_check::silence_max));
+    problem_ = fmt::format("cannot check {}: {}", option(), silence);
+    is_reported_ = true;
+    context_.log.warning(fmt::format(
+        "{}, so other workers may exceed {}; this worker's node may be down, or cut off from "
+        "its cluster (see rabbitmqctl cluster_status)",
+        silence, setting()));
+    pool_.on_failure(clock::now());
+    context_.intake.call(&scheduling::scheduler::on_permits_lost);
 }
 
 // --- records of starts, which enforce a slow rate after this worker has exited
@@ -201,6 +245,7 @@ asio::awaitable<void> shared_limit::await_last_start() {
 }
 
 void shared_limit::close() {
+    check_pause_.now();
     record_pause_.now();
     client_.close();
 }

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <commands/worker/scheduler/permit_check.hpp>
 #include <commands/worker/scheduler/permit_pool.hpp>
 #include <commands/worker/services/permit_client.hpp>
 #include <commands/worker/services/service.hpp>
@@ -34,6 +35,7 @@ class shared_limit : public service {
     /// Waits until the worker can exit without letting another worker start a task too early. It
     /// waits two seconds at most for each record to be confirmed.
     asio::awaitable<void> await_last_start();
+    void release_optional_channel() { client_.release_optional_channel(); }
     void close();
 
     /// Why the worker cannot know whether it is within the limit; "" if it can.
@@ -47,6 +49,9 @@ class shared_limit : public service {
     void on_restored();
     void on_failure(const error& fault);
     advice explain(const error& fault) const;
+    asio::awaitable<void> watch_permits();
+    asio::awaitable<void> verify_permits();
+    void on_permits_lost();
     asio::awaitable<void> keep_records();
     bool has_unrecorded_start() const {
         return pool_.unrecorded_until(clock::now()) != scheduling::never;
@@ -61,6 +66,10 @@ class shared_limit : public service {
     permit_client client_;
     clock::time_point wakes_at_ = {};
     clock::time_point occupied_until_ = {}; // the pool's value at the last on_scheduled()
+    scheduling::permit_check check_;
+    wake_up check_pause_;
+    bool is_verifying_ = false;
+    bool is_check_idle_ = true; // watch_permits() sleeps without a deadline
     wake_up recorded_;
     wake_up record_pause_;
     std::string problem_;
