@@ -22,7 +22,8 @@ endfunction()
 # that ends with it.
 set(waiting_tests lib.client lib.consumer lib.loss lib.refusal blocking.scripted blocking.slow-exit
     tools.process broker.fault away contract.stall cluster.scripted
-    broker-classic_queue_node_down broker-password_rotation delete-queue_and_leftovers
+    broker-classic_queue_node_down broker-load_balancer broker-password_rotation
+    delete-queue_and_leftovers
     pause_resume-workers_and_outages producer-broker_faults producer-lost_results
     producer-results_in_node_outage purge-ready_waiting_failed schedule-recurring_tasks
     stats-roll_call_on_lost_node wait-until_done worker-background_services worker-consumer_timeout

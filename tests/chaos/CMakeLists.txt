@@ -38,6 +38,10 @@ taskwire_add_test(chaos.cluster extra GROUP chaos NEWEST_VERSION_FIRST ${own_bro
     ${here}/cluster.py PROGRAMS taskwire_chaos_load)
 taskwire_add_test(chaos.cluster_calls extra GROUP chaos NEWEST_VERSION_FIRST ${own_broker}
     ${here}/cluster_calls.py PROGRAMS taskwire_cluster_calls taskwire-cli)
+taskwire_add_test(chaos.minority extra GROUP chaos NEWEST_VERSION_FIRST ${own_broker}
+    ${here}/partitions.py minority PROGRAMS taskwire_chaos_load taskwire-cli)
+taskwire_add_test(chaos.no_majority extra GROUP chaos NEWEST_VERSION_FIRST ${own_broker}
+    ${here}/partitions.py no-majority PROGRAMS taskwire_chaos_load taskwire-cli)
 taskwire_add_test(chaos.suspended extra GROUP chaos ${own_broker}
     ${here}/suspended_test.py PROGRAMS taskwire_chaos_load)
 taskwire_add_test(chaos.reconnections extra GROUP chaos ${own_broker}

@@ -26,6 +26,8 @@
 ///     taskwire-chaos-load produce URL QUEUE HEARTBEAT_S < LINES
 ///         publishes each line as a task, whose id is the line, again after each loss and after a
 ///         nack; prints the id of each that is confirmed. Exits 0 when all are, 75 when not.
+///     taskwire-chaos-load produce-in-cluster URL QUEUE HEARTBEAT_S < LINES
+///         the same with the settings of lib/docs/clusters.md, and the default confirm timeout
 ///     taskwire-chaos-load consume URL QUEUE HEARTBEAT_S
 ///         prints "BODY REDELIVERED ID" of each delivery, then acknowledges it, until INT or TERM
 ///     taskwire-chaos-load flood URL QUEUE COUNT
@@ -71,7 +73,7 @@ struct narrator {
 /// What both ends have in common.
 class program {
   public:
-    program(asio::io_context& context, const std::string& url, int heartbeat_s)
+    program(asio::io_context& context, const std::string& url, int heartbeat_s, bool is_in_cluster)
         : context_(context), signals_(context, SIGINT, SIGTERM) {
         auto options = client_options::from_uri(url);
         options.connect.protocol.heartbeat = std::chrono::seconds{heartbeat_s};
@@ -80,6 +82,7 @@ class program {
         options.connect.connect_timeout = std::chrono::seconds{5};
         options.recovery.pause_first = std::chrono::milliseconds{50};
         options.recovery.pause_max = std::chrono::milliseconds{100};
+        options.leave_silent_node = is_in_cluster;
         options.on_event = [](const any_client_event& event) { std::visit(narrator{}, event); };
         options_ = std::move(options);
         signals_.async_wait([this](std::error_code stopped, int) {
@@ -111,6 +114,11 @@ class program {
         context_.stop();
     }
     int status() const { return status_; }
+    /// A busy machine may keep a broker blocked for longer than a user would wait.
+    std::chrono::milliseconds confirm_timeout() const {
+        return options_.leave_silent_node ? publisher_options{}.confirm_timeout
+                                          : std::chrono::minutes{10};
+    }
     const client& on() const { return client_; }
 
   private:
@@ -131,9 +139,8 @@ class producer {
   private:
     template <class Then>
     void open_publisher(Then then) {
-        // A busy machine may keep a broker blocked for longer than a user would wait.
         program_.on().open_publisher(
-            {.confirm_timeout = std::chrono::minutes{10}, .on_loss = on_loss::publish_again},
+            {.confirm_timeout = program_.confirm_timeout(), .on_loss = on_loss::publish_again},
             [this, then](std::error_code fault, publisher opened) {
                 if (fault)
                     return program_.fail("open publisher", fault);
@@ -305,8 +312,8 @@ int main(int count, char** words) {
     const std::string_view mode = words[1];
     const auto number = std::atoi(words[4]);
     asio::io_context context{1};
-    program of{context, words[2], mode == "flood" ? 30 : number};
-    if (mode == "produce") {
+    program of{context, words[2], mode == "flood" ? 30 : number, mode == "produce-in-cluster"};
+    if (mode.starts_with("produce")) {
         producer run{context, of, words[3]};
         context.run();
     } else if (mode == "consume") {

@@ -5,6 +5,7 @@ import subprocess
 
 CLONE_NEWNET = 0x40000000
 SUBNET = "192.0.2"  # reserved for documentation
+NOBODY = "02:00:00:00:00:ff"  # no interface has this address
 
 
 def ip(arguments, prefix=()):
@@ -40,6 +41,16 @@ class Host:
 
     def reconnect(self):
         ip(f"link set {self.port} master switch")
+
+    def lose_peers(self, hosts):
+        """Packets between this host and the others vanish in both directions. Clients still reach all of them."""
+        for peer in set(hosts) - {self}:
+            for source, target in ((self, peer), (peer, self)):
+                ip(f"neighbour replace {target.address} lladdr {NOBODY} dev eth0 nud permanent", source.prefix)
+
+    def regain_peers(self):
+        """Call it for each host."""
+        ip("neighbour flush dev eth0 nud permanent", self.prefix)
 
     def has_client(self, pid):
         return f"pid={pid}," in subprocess.check_output(["ss", "-Htnp", "state", "established", "dst", self.address],

@@ -36,7 +36,7 @@ taskwire_add_folder_test(common/units common
 
 taskwire_add_folder_test(queues/broker common
     advice_test.cpp broker_version_test.cpp file_name_test.cpp policy_test.cpp
-    queue_traits_test.cpp)
+    hang_up_retries_test.cpp queue_traits_test.cpp)
 taskwire_add_folder_test(queues/management common
     api_url_test.cpp)
 taskwire_add_folder_test(queues/stats common
@@ -70,7 +70,7 @@ taskwire_add_folder_test(commands/worker/scheduler scheduler
     lease_course_test.cpp lease_state_test.cpp lifecycle_test.cpp lost_deliveries_test.cpp
     outbox_test.cpp pause_test.cpp poller_test.cpp prefetch_test.cpp recognition_test.cpp
     results_test.cpp room_test.cpp scheduler_test.cpp strict_order_test.cpp task_history_test.cpp
-    ../simulation/shared_limits_test.cpp)
+    permit_check_test.cpp ../simulation/shared_limits_test.cpp)
 if(NOT TASKWIRE_SANITIZE) # sanitizers bring symbols of their own
     set(scheduler $<TARGET_FILE:taskwire_tools_scheduler>)
     if(CMAKE_UNITY_BUILD)

@@ -49,6 +49,8 @@ class scripted_node {
         consumers.clear();
     }
 
+    void raise_alarm() { peer_.send(0, spec::connection::blocked{"low on memory"}); }
+
     void cancel_consumer(const std::string& queue) {
         peer_.send(consumers.at(queue), spec::basic::cancel{"tag"});
     }
@@ -64,6 +66,7 @@ class scripted_node {
     std::set<std::string> slow_queues;                          ///< they are still being created
     std::map<std::string_view, spec::channel::close> refusals;  ///< by the name of the method
     std::map<std::string, spec::channel::close> queue_refusals; ///< of declarations
+    int cut_off_count = 0; ///< so many connections lead to a node that confirms nothing
 
     int connection_count = 0;
     std::map<std::string_view, int> received;       ///< methods on this connection
@@ -133,8 +136,9 @@ class scripted_node {
         answer("queue.bind", spec::queue::bind_ok{});
         answer("basic.qos", spec::basic::qos_ok{});
         answer("basic.consume", spec::basic::consume_ok{"tag"});
-        answer("basic.publish",
-               spec::basic::ack{static_cast<std::uint64_t>(received[name]), false});
+        if (connection_count > cut_off_count)
+            answer("basic.publish",
+                   spec::basic::ack{static_cast<std::uint64_t>(received[name]), false});
         return true;
     }
 

@@ -4,6 +4,8 @@
 #include <asio/post.hpp>
 #include <doctest/doctest.h>
 
+#include <taskwire/work_queue.hpp>
+
 #include "scripted_node.hpp"
 
 /// A client whose broker has lost a node, is slow, or has yet to finish something.
@@ -82,7 +84,68 @@ struct node_and_client {
     std::vector<consumer> consumers;
 };
 
+/// Three hosts, which all lead to the scripted node.
+struct client_of_three_hosts : node_and_client {
+    client_of_three_hosts() {
+        options.connect.endpoints.resize(3, options.connect.endpoints.front());
+        options.leave_silent_node = true;
+        node.cut_off_count = 100;
+    }
+
+    void open_with_timeout(std::chrono::milliseconds timeout) {
+        open();
+        sender = node.serve(program.open_publisher({.confirm_timeout = timeout}, use_future));
+    }
+};
+
 } // namespace
+
+TEST_CASE_FIXTURE(client_of_three_hosts, "a publisher leaves a node that confirms nothing") {
+    node.cut_off_count = 1;
+    open();
+    sender = node.serve(program.open_publisher({.on_loss = on_loss::publish_again}, use_future));
+    auto outcome = publish();
+    const auto hasty = node.serve(program.open_publisher({.confirm_timeout = 8s}, use_future));
+    const auto lost = node.serve(hasty.publish({.exchange = "events"}, {}, "news", use_future));
+    CHECK(lost.code() == errc::confirms_missed);
+    CHECK(await<client_event::lost>().why.code == errc::confirms_missed);
+    const auto resent = node.serve(std::move(outcome));
+    CHECK(resent.confirmed());
+    CHECK(resent.may_be_duplicated());
+    CHECK(node.connection_count == 2);
+}
+
+TEST_CASE_FIXTURE(client_of_three_hosts, "a work queue leaves by its own timeout") {
+    node.cut_off_count = 1;
+    open();
+    const auto tasks = node.serve(work_queue::open(program, "jobs", {.timeout = 8s}, use_future));
+    node.serve(tasks.submit("task", {.timeout = 1h}, use_future));
+    CHECK(node.connection_count == 2);
+}
+
+TEST_CASE_FIXTURE(client_of_three_hosts, "a publisher stays on a silent node") {
+    SUBCASE("by default") {
+        options.leave_silent_node = client_options{}.leave_silent_node;
+    }
+    SUBCASE("if it may not reconnect") {
+        options.recovery.reconnect_for = 0s;
+    }
+    SUBCASE("if there is no other host") {
+        options.connect.endpoints.resize(1);
+    }
+    open_with_timeout(300ms);
+    CHECK(node.serve(publish()).code() == errc::request_timed_out);
+    CHECK(node.connection_count == 1);
+}
+
+TEST_CASE_FIXTURE(client_of_three_hosts, "a publisher stays during an alarm") {
+    open_with_timeout(6s);
+    auto outcome = publish();
+    node.serve_until([&] { return node.received["basic.publish"] == 1; });
+    node.raise_alarm();
+    CHECK(node.serve(std::move(outcome)).code() == errc::request_timed_out);
+    CHECK(node.connection_count == 1);
+}
 
 TEST_CASE_FIXTURE(node_and_client, "twenty silent queues block one channel, and keep the host") {
     node.channel_max = 4;
