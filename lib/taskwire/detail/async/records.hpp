@@ -1,5 +1,6 @@
 #pragma once
 
+#include <atomic>
 #include <cstddef>
 #include <memory>
 #include <set>
@@ -31,9 +32,17 @@ class kept_names {
     generation old_;
 };
 
+/// The state of the present connection, for health checks.
+///
+/// *Thread safety*: sessions write it on the strand, and any thread may read it.
+struct connection_status {
+    std::atomic<bool> is_connected = false;
+    std::atomic<bool> is_blocked = false;
+};
+
 /// What outlasts the sessions of a client, and is written by all cores on them.
 ///
-/// *Thread safety*: only on the strand.
+/// *Thread safety*: only on the strand, except for `status`.
 struct records {
     void configure(const connect_options& options) {
         names.set_count(options.queue_names_kept);
@@ -45,6 +54,7 @@ struct records {
     std::set<std::string> warned_queues; ///< in which a close has cost unseen messages an attempt
     log_callback on_log;
     std::string who; ///< the present connection, for the log
+    const std::shared_ptr<connection_status> status = std::make_shared<connection_status>();
 };
 
 /// Queues a line for `on_log`, if there is one. `part` of the connection: "channel 3".

@@ -22,6 +22,7 @@ channel_core* session::find(proto::channel_id where) const {
 
 void session::on_event(const proto::event::opened&) {
     facts_ = describe_broker(server_properties());
+    queue().records().status->is_connected = true;
     log(queue(), log_level::info, "connected");
     proto::wipe(options_.protocol.credentials.password);
     renew_before_expiry();
@@ -107,6 +108,7 @@ void session::on_event(const proto::event::unblocked&) {
 }
 
 void session::tell_blocked(bool is_blocked, std::string_view reason) {
+    queue().records().status->is_blocked = is_blocked;
     if (options_.on_blocked)
         queue().push([self = shared_from_this(), is_blocked, text = std::string{reason}] {
             self->options_.on_blocked(is_blocked, text);
@@ -142,6 +144,8 @@ void session::open_waiting_channels() {
 
 /// The last event. Queued output, such as a close-ok, may still be written until the timer fires.
 void session::on_event(const proto::event::closed& closed) {
+    queue().records().status->is_blocked = false;
+    queue().records().status->is_connected = false;
     if (!reason_)
         reason_ = with_endpoint(*closed.reason);
     log(queue(), reason_->code ? log_level::error : log_level::info, describe(*reason_));
