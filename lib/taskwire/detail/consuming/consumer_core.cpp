@@ -1,6 +1,7 @@
 #include <taskwire/detail/consuming/consumer_core.hpp>
 
 #include <taskwire/detail/consuming/consumer_opening.hpp>
+#include <taskwire/detail/consuming/failed_deliveries.hpp>
 #include <taskwire/detail/consuming/handler_pool.hpp>
 #include <taskwire/detail/consuming/rpc_core.hpp>
 #include <taskwire/detail/session/channel_core.hpp>
@@ -88,6 +89,14 @@ template <class Method>
 settle_result consumer_core::settle(proto::channel_id where, const Method& method) {
     if (!channel_)
         return settle_result::stale;
+    if constexpr (requires { method.multiple; }) {
+        if (method.multiple && has_received({where, method.delivery_tag})) {
+            const delivery_id first{where, tags_.range_end + 1};
+            tags_.range_end = std::max(tags_.range_end, method.delivery_tag);
+            if (const auto failed = failed_.lock(); failed && failed->has_unsettled())
+                return failed->settle_others(first, method);
+        }
+    }
     const auto result = to_settle_result(channel_->owner().settle(where, method));
     if (position_.is_possible() && result == settle_result::sent && where == channel_->id())
         position_.settled(method.delivery_tag, is_multiple(method));
@@ -193,6 +202,8 @@ void consumer_core::drop_stale_deliveries() {
 void consumer_core::notify_pool() const {
     if (const auto pool = pool_.lock())
         pool->on_consumer_interrupted();
+    if (const auto failed = failed_.lock())
+        failed->on_consumer_interrupted();
 }
 
 void consumer_core::end(failure why) {

@@ -24,6 +24,7 @@
 
 namespace taskwire::detail {
 
+class failed_deliveries;
 class handler_pool;
 struct drain_request;
 
@@ -69,7 +70,13 @@ class consumer_core : public std::enable_shared_from_this<consumer_core> {
     /// All deliveries go to these calls, which also learn of each new channel and of the end.
     void take_replies_for(std::shared_ptr<rpc_core> calls) { calls_ = std::move(calls); }
     void run_by(std::weak_ptr<handler_pool> pool) { pool_ = std::move(pool); }
-    bool is_run() const { return !pool_.expired(); }
+    /// For the blocking `run`, which has no pool.
+    void set_run_by_threads(bool is_run) { is_run_by_threads_ = is_run; }
+    bool is_run() const { return !pool_.expired() || is_run_by_threads_; }
+    /// They learn of interruptions, and a settlement with `multiple` leaves them out.
+    void set_failed_deliveries(std::weak_ptr<failed_deliveries> failed) {
+        failed_ = std::move(failed);
+    }
 
     /// Starts, or starts again, on an open channel: qos, then consume.
     void start(std::shared_ptr<channel_core> channel, operation_id operation, close_callback done);
@@ -177,6 +184,7 @@ class consumer_core : public std::enable_shared_from_this<consumer_core> {
         std::uint64_t counted = 0;      ///< see `has_counted_attempts`
         std::uint64_t failed = 0;       ///< with `tolerated_failure_count` failures or more
         std::uint64_t last_attempt = 0; ///< see `declared_queue::is_last_attempt`
+        std::uint64_t range_end = 0;    ///< the highest of a settlement with `multiple`
     };
     /// What stays the same while a consumer is stalled.
     struct progress {
@@ -229,6 +237,7 @@ class consumer_core : public std::enable_shared_from_this<consumer_core> {
     bool has_begun_ = false;
     bool shares_channel_ = false;
     bool belongs_to_client_ = false;
+    bool is_run_by_threads_ = false;
     bool is_renewal_due_ = false;
     bool was_paused_ = false; ///< by our own basic.cancel, since the last basic.consume
     declared_queue declared_;
@@ -249,6 +258,7 @@ class consumer_core : public std::enable_shared_from_this<consumer_core> {
     final_reason why_ended_;
     std::shared_ptr<rpc_core> calls_;
     std::weak_ptr<handler_pool> pool_;
+    std::weak_ptr<failed_deliveries> failed_;
 };
 
 template <class Token>

@@ -12,6 +12,82 @@ constexpr std::chrono::milliseconds deferral_min{10};
 
 } // namespace
 
+void failed_deliveries::settle(const delivery_attempt& attempt, bool has_failed_before,
+                               callback<time_point> done) {
+    const bool was_early_retry = on_failure(attempt);
+    if (consumer_->options().no_ack || consumer_->is_stale(attempt.id))
+        return done(time_point{});
+    const bool requeues = options_.on_throw != on_throw::reject;
+    if (requeues && try_defer(attempt, was_early_retry))
+        return done(pauses_after_deferral(has_failed_before, was_early_retry)
+                        ? deadline_after(options_.requeue_pause)
+                        : time_point{});
+    auto finish = [self = shared_from_this(), message = attempt.id, done = std::move(done),
+                   pause_end =
+                       requeues ? begin_pause(attempt) : time_point{}](const failure&) mutable {
+        self->settle_in_order(message, pause_end);
+        done(time_point{pause_end});
+    };
+    if (consumer_->may_be_from_stream(attempt.is_redelivered) && !consumer_->is_certainly_stream())
+        consumer_->probe_queue_type(0, std::move(finish));
+    else
+        finish({});
+}
+
+/// A stream has no requeue, so its message is skipped.
+void failed_deliveries::settle_in_order(delivery_id message, time_point pause_end) {
+    if (consumer_->is_stale(message))
+        return;
+    if (consumer_->is_certainly_stream())
+        consumer_->settle(message.channel, spec::basic::ack{message.delivery_tag});
+    else if (options_.on_throw == on_throw::reject)
+        consumer_->settle(message.channel, spec::basic::reject{message.delivery_tag, false});
+    else if (consumer_->has_ended())
+        requeue(message);
+    else
+        add({.id = message, .due = pause_end, .earliest = pause_end});
+}
+
+bool failed_deliveries::on_failure(const delivery_attempt& attempt) {
+    consumer_->set_failed_deliveries(weak_from_this());
+    if (!consumer_->options().no_ack) {
+        forget_settled();
+        unsettled_.push_back(attempt.id);
+    }
+    return count_early_retry(attempt.is_redelivered);
+}
+
+void failed_deliveries::forget_settled() {
+    std::erase_if(unsettled_, [this](delivery_id message) { return consumer_->is_stale(message); });
+}
+
+bool failed_deliveries::has_unsettled() {
+    forget_settled();
+    return !unsettled_.empty();
+}
+
+template <class Method>
+settle_result failed_deliveries::settle_others(delivery_id first, Method method) {
+    const auto last_tag = method.delivery_tag;
+    method.multiple = false;
+    auto result = settle_result::unknown;
+    for (auto next = first; next.delivery_tag <= last_tag; ++next.delivery_tag) {
+        if (consumer_->is_stale(next) || std::ranges::find(unsettled_, next) != unsettled_.end())
+            continue;
+        method.delivery_tag = next.delivery_tag;
+        result = consumer_->settle(next.channel, method);
+    }
+    return result;
+}
+
+template settle_result failed_deliveries::settle_others(delivery_id, spec::basic::ack);
+template settle_result failed_deliveries::settle_others(delivery_id, spec::basic::nack);
+
+void failed_deliveries::on_consumer_interrupted() {
+    requeue_due();
+    interruption_waiters_.complete_all({});
+}
+
 time_point failed_deliveries::begin_pause(const delivery_attempt& attempt) {
     const auto end = earliest_requeue(options_, attempt, consumer_->limits_of_retries(), now());
     holds_until_ = std::max(holds_until_, end);
@@ -50,15 +126,6 @@ bool failed_deliveries::try_defer(const delivery_attempt& attempt, bool was_earl
     if (uses_prefetch)
         renew_prefetch_if_used_up();
     return true;
-}
-
-void failed_deliveries::hold(const delivery_attempt& attempt) {
-    const auto due = begin_pause(attempt);
-    add({.id = attempt.id, .due = due, .earliest = due});
-}
-
-bool failed_deliveries::holds(delivery_id message) const {
-    return std::ranges::find(held_, message, &held_delivery::id) != held_.end();
 }
 
 void failed_deliveries::add(const held_delivery& added) {
@@ -116,6 +183,7 @@ bool failed_deliveries::requeue(delivery_id message) {
     return result != settle_result::stale;
 }
 
+/// Requeues those that are due, or all if the consumer has ended, and forgets stale ones.
 void failed_deliveries::requeue_due() {
     if (consumer_->has_ended() && now() < holds_until_)
         was_holding_at_end_ = true;

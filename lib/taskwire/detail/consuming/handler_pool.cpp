@@ -9,16 +9,13 @@
 #include <taskwire/detail/session/session.hpp>
 
 namespace taskwire::detail {
-namespace {
 
-/// Was the consumer cancelled or closed on this side, or its connection?
-bool is_orderly(const failure& end, const channel_core& on) {
+bool is_orderly(const failure& end, const channel_core& channel) {
     if (!end.reason)
         return end.code == errc::cancelled || end.code == errc::channel_closed;
-    return !end.reason->code || (end.reason == on.reason() && end.code == errc::connection_closed);
+    return !end.reason->code ||
+           (end.reason == channel.reason() && end.code == errc::connection_closed);
 }
-
-} // namespace
 
 handler_pool::handler_pool(handle<consumer_core> from, any_handler handler,
                            const run_options& options)
@@ -126,7 +123,6 @@ void handler_pool::on_consumer_interrupted() {
     if (const auto& why = consumer().channel()->reason())
         note_closed(*why);
     wake_places();
-    failed_->requeue_due();
 }
 
 void handler_pool::on_closing() {

@@ -15,6 +15,9 @@
 
 namespace taskwire::detail {
 
+/// Was the consumer cancelled or closed on this side, or its connection?
+bool is_orderly(const failure& end, const channel_core& channel);
+
 /// One `consumer::run`: loops that each take a delivery, call the handler and settle.
 ///
 /// They end when the consumer has ended and nothing is left to take; then the channel is closed.

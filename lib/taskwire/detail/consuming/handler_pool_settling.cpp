@@ -13,9 +13,6 @@
 namespace taskwire::detail {
 namespace {
 
-constexpr std::string_view too_late =
-    "a handler finished too late, so its message will be redelivered";
-
 /// A reply is never mandatory, because RabbitMQ 4.2 changed what that flag means for direct
 /// reply-to. A closed channel is not reported as a failure, because the broker redelivers the
 /// request.
@@ -43,7 +40,7 @@ bool handler_pool::settle(delivery_id task, const Method& method) {
     if (consumer().options().no_ack ||
         consumer().settle(task.channel, method) != settle_result::stale)
         return true;
-    warn(too_late);
+    warn(late_handler_warning);
     return false;
 }
 
@@ -59,11 +56,10 @@ asio::awaitable<void> handler_pool::on_thrown(place& mine, const delivery& task,
     warn("a handler has failed: " + why);
     const bool failed_before = std::exchange(mine.has_failed, true);
     const delivery_attempt attempt{task};
-    const bool was_early_retry = failed_->on_failure(task.redelivered());
+    const bool was_early_retry = failed_->on_failure(attempt);
     const bool requeue = options_.on_throw != on_throw::reject && !consumer().options().no_ack;
     if (requeue && !is_draining_ && failed_->try_defer(attempt, was_early_retry)) {
-        // If every message fails, the pause keeps us from deferring the queue at full speed.
-        if (failed_before && !was_early_retry && failed_->size() > 1)
+        if (failed_->pauses_after_deferral(failed_before, was_early_retry))
             co_await pause(mine, task, deadline_after(options_.requeue_pause));
         co_return;
     }
@@ -81,7 +77,7 @@ asio::awaitable<void> handler_pool::on_thrown(place& mine, const delivery& task,
     else if (!requeue)
         finish(spec::basic::reject{task.delivery_tag(), false});
     else if (!failed_->requeue(task))
-        warn(too_late);
+        warn(late_handler_warning);
 }
 
 /// The header x-stream-offset does not prove that the queue is a stream: a message that was copied

@@ -73,7 +73,6 @@ void loop_consumers::follow_channel(entry& consumer) {
         by_epoch_.erase(consumer.channel->id().epoch);
     consumer.channel = consumer.core->channel();
     consumer.last_seen_tag = consumer.finished_tag = 0;
-    consumer.acknowledged_up_to = 0;
     by_epoch_[consumer.channel->id().epoch] = &consumer;
 }
 
@@ -110,8 +109,6 @@ void loop_consumers::complete_batch(entry& consumer, std::size_t bytes) {
 
 void loop_consumers::end(entry& consumer, const failure& reason) {
     consumer.has_ended = true;
-    if (consumer.failed)
-        consumer.failed->requeue_due();
     consumer.program.on_end(consumer.failed ? consumer.failed->with_remedy(reason) : reason);
     remove_if_finished(consumer);
 }

@@ -60,7 +60,7 @@ class loop_consumers {
         if (found == by_epoch_.end()) { // the delivery is stale, or from basic.get
             client_.settle(channel, method);
         } else {
-            send(*found->second, method);
+            found->second->core->settle(channel, method);
             remove_if_finished(*found->second);
         }
     }
@@ -72,18 +72,12 @@ class loop_consumers {
         handlers program;
         std::shared_ptr<channel_core> channel{};      ///< the channel of the last batch
         std::atomic<std::uint64_t> last_seen_tag = 0; ///< on that channel; the loop writes it
-        std::uint64_t finished_tag = 0;       ///< `last_seen_tag` after the last whole batch
-        std::uint64_t acknowledged_up_to = 0; ///< on that channel, by `ack_up_to`
+        std::uint64_t finished_tag = 0; ///< `last_seen_tag` after the last whole batch
         bool has_ended = false;
         std::shared_ptr<failed_deliveries> failed; ///< only with `handlers::retries`
         bool has_thrown = false;                   ///< only on the loop's thread
     };
 
-    template <class Method>
-    static void send(entry& consumer, const Method& method) {
-        consumer.core->settle(consumer.channel->id(), method);
-    }
-    static void send(entry& consumer, const spec::basic::ack& method);
     void await_delivery(entry& consumer);
     void follow_channel(entry& consumer);
     void hand_over(entry& consumer, delivery message);
@@ -97,7 +91,6 @@ class loop_consumers {
     void call_and_catch(entry& consumer, delivery&& message);
     void on_thrown(const entry& consumer, const delivery_attempt& attempt,
                    const std::string& cause);
-    void settle_failed(const delivery_attempt& attempt);
     entry* holder_of(delivery_id message) const;
 
     client_core& client_;

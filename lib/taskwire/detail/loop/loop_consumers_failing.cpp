@@ -1,8 +1,6 @@
 // The part of loop_consumers that deals with exceptions from the program's `on_delivery`.
 #include <taskwire/detail/loop/loop_consumers.hpp>
 
-#include <algorithm>
-
 namespace taskwire::detail {
 
 /// Runs on the loop's thread. The callback may have handed the delivery on, so nothing is settled.
@@ -47,51 +45,17 @@ void loop_consumers::call_and_catch(entry& consumer, delivery&& message) {
 
 void loop_consumers::on_thrown(const entry& consumer, const delivery_attempt& attempt,
                                const std::string& cause) {
-    auto& core = *consumer.core;
+    const auto& core = *consumer.core;
     const auto fault = failure_with(errc::handler_failed, cause);
     if (client_.queue().records().on_log)
         log(client_.queue(), log_level::warning, describe(fault), "queue " + core.queue_name());
     else
         consumer.program.on_exception(fault);
-    if (!core.may_be_from_stream(attempt.is_redelivered) || core.is_certainly_stream())
-        return settle_failed(attempt);
-    core.probe_queue_type(0, [this, attempt](const failure&) { settle_failed(attempt); });
-}
-
-/// As in `consumer::run`, a message of a stream is skipped.
-void loop_consumers::settle_failed(const delivery_attempt& attempt) {
-    const auto* const consumer = holder_of(attempt.id);
-    if (consumer == nullptr)
-        return;
-    const auto [channel, tag] = attempt.id;
-    auto& failed = *consumer->failed;
-    if (consumer->core->is_certainly_stream()) {
-        settle(channel, spec::basic::ack{tag});
-    } else if (failed.options().on_throw == on_throw::reject) {
-        settle(channel, spec::basic::reject{tag, false});
-    } else if (consumer->has_ended) {
-        failed.requeue(attempt.id);
-        remove_if_finished(*consumer);
-    } else if (!failed.try_defer(attempt, failed.on_failure(attempt.is_redelivered))) {
-        failed.hold(attempt);
-    }
-}
-
-/// An `ack_up_to` must not cover a failed delivery that waits for its requeue.
-void loop_consumers::send(entry& consumer, const spec::basic::ack& method) {
-    const auto channel = consumer.channel->id();
-    const auto last = method.delivery_tag;
-    if (method.multiple && consumer.failed && consumer.core->has_received({channel, last})) {
-        const auto first = consumer.acknowledged_up_to + 1;
-        consumer.acknowledged_up_to = std::max(consumer.acknowledged_up_to, last);
-        if (consumer.failed->size() != 0) {
-            for (auto tag = first; tag <= last; ++tag)
-                if (!consumer.failed->holds({channel, tag}))
-                    consumer.core->settle(channel, spec::basic::ack{tag});
-            return;
-        }
-    }
-    consumer.core->settle(channel, method);
+    // The loop serves other consumers too, so it does not pause.
+    consumer.failed->settle(attempt, false, [this, number = consumer.number](time_point) {
+        if (const auto found = consumers_.find(number); found != consumers_.end())
+            remove_if_finished(found->second);
+    });
 }
 
 /// Null unless the delivery is still to be settled.
