@@ -33,6 +33,14 @@ void client::reconnect_now() const {
     asio::dispatch(get_executor(), [core = handle_.core()] { core->retry_now(); });
 }
 
+bool client::is_connected() const {
+    return handle_.core()->queue().records().status->is_connected;
+}
+
+bool client::is_blocked() const {
+    return handle_.core()->queue().records().status->is_blocked;
+}
+
 asio::awaitable<void> client::close() const {
     return close(asio::use_awaitable);
 }

@@ -119,6 +119,12 @@ class client : public detail::settling<client> {
                                                    auto done) { done(self.read_counters()); });
     }
 
+    /// True while it is logged in to a broker. Like `is_blocked` it never waits. A host that dies
+    /// silently counts as connected for two heartbeat intervals.
+    [[nodiscard]] bool is_connected() const;
+    /// True while the broker blocks the connection for a resource alarm. RabbitMQ does so only once
+    /// the client publishes.
+    [[nodiscard]] bool is_blocked() const;
     /// Why it has ended; nullopt while it has not.
     std::optional<close_reason> reason() const { return handle_.core()->why_ended().get(); }
     const strand& get_executor() const { return handle_.core()->get_strand(); }

@@ -79,10 +79,17 @@ class consumer : public detail::settling<consumer> {
     }
 
     /// Like `ack`, but also settles all deliveries of the same channel that came before it, even if
-    /// the named one is already settled.
+    /// the named one is already settled. It skips those that `run` is about to requeue.
     template <class Token = asio::use_awaitable_t<>>
     auto ack_up_to(delivery_id which, Token&& token = {}) const {
         return settle(which, spec::basic::ack{which.delivery_tag, true},
+                      std::forward<Token>(token));
+    }
+
+    /// Like `nack`, for the same deliveries as `ack_up_to`.
+    template <class Token = asio::use_awaitable_t<>>
+    auto nack_up_to(delivery_id last, bool requeue, Token&& token = {}) const {
+        return settle(last, spec::basic::nack{last.delivery_tag, true, requeue},
                       std::forward<Token>(token));
     }
 
