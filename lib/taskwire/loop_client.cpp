@@ -67,16 +67,17 @@ int loop_client::descriptor() const {
 bool loop_client::dispatch() {
     auto& self = usable_state();
     const auto owner = state_; // a callback may destroy this client
-    try {
-        self.loop.run(self.options.dispatch_count_max, self.options.dispatch_time_max);
-    } catch (...) {
-        self.thread->wake_loop();
-        throw;
-    }
-    const bool has_more = self.loop.is_due();
-    if (has_more)
-        self.thread->wake_loop();
-    return has_more;
+    return self.dispatch();
+}
+
+void loop_client::run() {
+    run_for(std::chrono::milliseconds::max());
+}
+
+void loop_client::run_for(std::chrono::milliseconds longest) {
+    auto& self = usable_state();
+    const auto owner = state_; // a callback may destroy this client
+    self.run_until(detail::deadline_after(longest));
 }
 
 void loop_client::send(proto::encoded_method method,
@@ -231,6 +232,10 @@ void loop_client::nack(delivery_id message, bool requeue) {
     usable_state().settle(message.channel, spec::basic::nack{message.delivery_tag, false, requeue});
 }
 
+void loop_client::nack_up_to(delivery_id message, bool requeue) {
+    usable_state().settle(message.channel, spec::basic::nack{message.delivery_tag, true, requeue});
+}
+
 void loop_client::reject(delivery_id message, bool requeue) {
     usable_state().settle(message.channel, spec::basic::reject{message.delivery_tag, requeue});
 }
@@ -253,6 +258,14 @@ void loop_client::read_counters(callback<const counters&> on_counters) {
             (*self.loop.take(key))(snapshot);
         });
     });
+}
+
+bool loop_client::is_connected() const {
+    return usable_state().status().is_connected;
+}
+
+bool loop_client::is_blocked() const {
+    return usable_state().status().is_blocked;
 }
 
 void loop_client::close() {

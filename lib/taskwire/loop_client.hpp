@@ -63,16 +63,17 @@ struct loop_options {
     std::chrono::milliseconds requeue_pause = run_options{}.requeue_pause;
 };
 
-/// A client for a program with an event loop of its own, such as `poll`, libuv or Qt. The
-/// connection runs and recovers on the client's thread. The program's callbacks run only inside
-/// `dispatch`.
+/// A client for a daemon, or for a program with an event loop of its own, such as `poll`, libuv or
+/// Qt. The connection runs and recovers on the client's thread. The program's callbacks run only
+/// inside `dispatch`, which either its own loop or `run` calls.
 ///
-/// No call waits. `request`, `consume` and `publish` take effect when there is a connection, and
-/// when all earlier calls of `request`, `consume` and `cancel` are answered. A request that
-/// unbinds, deletes or purges also waits for the outcomes of earlier messages.
+/// Only `run` and `run_for` wait. `request`, `consume` and `publish` take effect when there is a
+/// connection, and when all earlier calls of `request`, `consume` and `cancel` are answered. A
+/// request that unbinds, deletes or purges also waits for the outcomes of earlier messages.
 ///
 /// *Lifetimes*: arguments need to live only for the call. A callback may destroy the client.
-/// *Thread safety*: `dispatch` and the destructor on the loop's thread; all else from any thread.
+/// *Thread safety*: `dispatch`, `run`, `run_for` and the destructor on one thread at a time; all
+/// else from any thread. No call is for signal handlers.
 /// *Errors*: callbacks get them. In a forked child, calls throw `taskwire::error`.
 class loop_client {
   public:
@@ -129,6 +130,14 @@ class loop_client {
     /// are left; the loop is then woken again. Inside a callback it does nothing.
     /// *Errors*: passes a callback's exception on; the other callbacks stay due.
     bool dispatch();
+    /// Waits and dispatches until `is_closed`, or until a callback has destroyed the client. To end
+    /// it, call `close` from a callback or from another thread.
+    /// *Errors*: passes a callback's exception on, and can then be called again. Throws
+    /// `taskwire::error` inside a callback, and while another thread is in `run`.
+    void run();
+    /// Like `run`, but also returns after this time. It dispatches at least once, and does not
+    /// interrupt a callback.
+    void run_for(std::chrono::milliseconds longest);
 
     /// Sends a method. What it declares or binds is restored after a connection loss, even if the
     /// loss interrupts the request. Without a connection, the request waits for
@@ -181,7 +190,7 @@ class loop_client {
     void set_prefetch(consumer_id consumer, std::uint16_t count,
                       callback<const failure&> on_done = {});
 
-    /// Acknowledges a delivery. Like the next three it ignores a delivery that is settled, or that
+    /// Acknowledges a delivery. Like the next four it ignores a delivery that is settled, or that
     /// the broker has taken back. The delivery of another client is reported to `on_error`.
     void ack(delivery_id message);
     /// Also acknowledges all earlier deliveries of the same consumer, except those that
@@ -189,6 +198,8 @@ class loop_client {
     void ack_up_to(delivery_id message);
     /// Returns a delivery to its queue, or else discards or dead-letters it.
     void nack(delivery_id message, bool requeue);
+    /// Like `nack`, for the same deliveries as `ack_up_to`.
+    void nack_up_to(delivery_id message, bool requeue);
     /// Like `nack`, but sends basic.reject.
     void reject(delivery_id message, bool requeue);
 
@@ -198,6 +209,10 @@ class loop_client {
                        callback<const failure&> on_done = {});
     /// Calls back with a snapshot of the counters, also during an outage.
     void read_counters(callback<const counters&> on_counters);
+    /// Like `client::is_connected`. It needs no `dispatch` to stay current.
+    [[nodiscard]] bool is_connected() const;
+    /// Like `client::is_blocked`.
+    [[nodiscard]] bool is_blocked() const;
 
     /// Stops deliveries at once, waits up to `drain_timeout` for replies and confirms, closes the
     /// connection, and then calls `on_closed`. Meanwhile deliveries can be settled; other calls

@@ -82,10 +82,27 @@ void dispatch_queue::wake() {
             return;
         state_ = loop_state::woken;
     }
+    woken_.notify_one();
     fill_pipe(pipe_);
     const std::lock_guard locked{wake_mutex_};
     if (on_wake_)
         on_wake_();
+}
+
+bool dispatch_queue::wait(time_point deadline) {
+    constexpr std::chrono::hours step_max{1}; // some libraries overflow with a distant deadline
+    std::unique_lock locked{mutex_};
+    while (!is_closed_ && now() < deadline) {
+        if (!jobs_.empty())
+            return true;
+        woken_.wait_until(locked, std::min(deadline, now() + step_max));
+    }
+    return false;
+}
+
+bool dispatch_queue::is_running() {
+    const std::lock_guard locked{mutex_};
+    return state_ == loop_state::running;
 }
 
 dispatch_queue::loop_state dispatch_queue::exchange_state(loop_state next) {
@@ -132,6 +149,7 @@ void dispatch_queue::close() {
     on_wake.swap(on_wake_);
     objects.swap(objects_);
     jobs.swap(jobs_);
+    woken_.notify_one();
 }
 
 } // namespace taskwire::detail

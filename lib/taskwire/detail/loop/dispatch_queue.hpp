@@ -2,6 +2,7 @@
 
 #include <array>
 #include <chrono>
+#include <condition_variable>
 #include <cstddef>
 #include <deque>
 #include <functional>
@@ -10,6 +11,7 @@
 #include <mutex>
 
 #include <taskwire/detail/async/callback.hpp>
+#include <taskwire/types.hpp>
 
 namespace taskwire::detail {
 
@@ -66,6 +68,11 @@ class dispatch_queue {
     bool is_due();
     /// Wakes the loop if jobs are due, once until the next `run`.
     void wake();
+    /// For a loop that watches no descriptor: waits until jobs are due. False if the deadline has
+    /// passed, and after `close`.
+    bool wait(time_point deadline);
+    /// True while a thread is in `run`.
+    bool is_running();
 
     /// Runs jobs in order until a limit is reached. Does nothing inside a job.
     void run(std::size_t count_max, std::chrono::milliseconds time_max);
@@ -88,6 +95,7 @@ class dispatch_queue {
     std::function<void()> on_wake_;
 
     std::mutex mutex_;
+    std::condition_variable woken_;
     std::deque<entry> jobs_;
     std::size_t notification_count_ = 0;
     object_list objects_;

@@ -26,6 +26,39 @@ struct loop_client::state {
           on_closed(loop.keep(std::exchange(options.on_closed, {}))),
           core(thread, std::move(connection), options.publisher) {}
 
+    bool dispatch() {
+        try {
+            loop.run(options.dispatch_count_max, options.dispatch_time_max);
+        } catch (...) {
+            thread->wake_loop();
+            throw;
+        }
+        const bool has_more = loop.is_due();
+        if (has_more)
+            thread->wake_loop();
+        return has_more;
+    }
+
+    /// A second loop could run no callback, and would only spin.
+    void run_until(time_point deadline) {
+        if (loop.is_running() || is_in_run.exchange(true))
+            throw error{detail::failure_with(
+                make_error_code(std::errc::resource_deadlock_would_occur),
+                "this loop_client is already dispatching; call run in one thread only, and not in "
+                "a callback")};
+        struct run_scope {
+            std::atomic<bool>& flag;
+            ~run_scope() { flag = false; }
+        } const scope{is_in_run};
+        dispatch();
+        while (!is_closed && loop.wait(deadline))
+            dispatch();
+    }
+
+    const detail::connection_status& status() const {
+        return *core.client().queue().records().status;
+    }
+
     /// Calls the program's callback for the end of an operation. If there is none, a failure goes
     /// to `on_error`. Only for jobs of the loop.
     template <class Callback, class... Results>
@@ -147,6 +180,7 @@ struct loop_client::state {
     std::atomic<std::size_t> unreported_confirm_count = 0;
     std::atomic<std::uint64_t> last_number = 0; ///< of a consumer or a publisher
     std::atomic<bool> is_closed = false;
+    std::atomic<bool> is_in_run = false;
     const detail::process_mark origin{};
     /// Shuts the client down in `std::exit`, which does not destroy local variables.
     detail::exit_listener at_exit = [this](time_point deadline) { shut_down(deadline); };
