@@ -70,6 +70,7 @@ set(blocking_sources
     taskwire/blocking.cpp
     taskwire/blocking_client.cpp
     taskwire/blocking_reply.cpp
+    taskwire/blocking_run.cpp
     taskwire/detail/blocking/blocking_context.cpp
     taskwire/detail/blocking/callback_thread.cpp
     taskwire/detail/blocking/shared_loop.cpp

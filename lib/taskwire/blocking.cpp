@@ -143,6 +143,10 @@ settle_result consumer::nack(delivery_id which, bool requeue) const {
     return state::settle(state_, which, spec::basic::nack{which.delivery_tag, false, requeue});
 }
 
+settle_result consumer::nack_up_to(delivery_id last, bool requeue) const {
+    return state::settle(state_, last, spec::basic::nack{last.delivery_tag, true, requeue});
+}
+
 settle_result consumer::reject(delivery_id which, bool requeue) const {
     return state::settle(state_, which, spec::basic::reject{which.delivery_tag, requeue});
 }
@@ -169,6 +173,7 @@ void consumer::cancel(timeout within) const {
 }
 
 void consumer::close(timeout within) const {
+    detail::require_state(state_).is_closed = true;
     await_close(state_, "the consumer to close", within);
 }
 

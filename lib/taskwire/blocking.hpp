@@ -1,13 +1,16 @@
 #pragma once
 
 #include <chrono>
+#include <concepts>
 #include <csignal>
 #include <cstdint>
+#include <functional>
 #include <initializer_list>
 #include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <type_traits>
 #include <vector>
 
 #include <taskwire/body_view.hpp>
@@ -20,6 +23,7 @@
 #include <taskwire/publish_outcome.hpp>
 #include <taskwire/publisher_options.hpp>
 #include <taskwire/rpc_options.hpp>
+#include <taskwire/run_options.hpp>
 #include <taskwire/settle_result.hpp>
 #include <taskwire/task.hpp>
 #include <taskwire/version.hpp>
@@ -90,7 +94,8 @@ class batch {
     explicit batch(publisher through);
     explicit operator bool() const { return static_cast<bool>(through_); }
 
-    /// Publishes a message, and waits only while the publisher's window is full. Returns its index,
+    /// Publishes a message without waiting for its outcome. It does wait while the publisher's
+    /// window is full, the broker blocks the client, or there is no connection. Returns its index,
     /// from 0. If it throws, the message is not published and has no index.
     std::uint64_t publish(const spec::basic::publish& method,
                           const spec::basic::properties& properties, body_view body,
@@ -124,10 +129,28 @@ class consumer {
     /// next call.
     [[nodiscard]] std::optional<delivery> next_within(std::chrono::milliseconds longest) const;
 
-    /// Acknowledges a delivery. Like the next three it never waits.
+    /// Calls `handler(const delivery&)` on this thread for each delivery. When it returns, the
+    /// delivery is acknowledged; when it throws, see `on_throw`. The exception goes to the log, or
+    /// else to stderr. Returns after `client::request_stop`, `cancel` or a `close`, and leaves
+    /// closing to the caller, so `on_drain` and `drain_timeout` have no effect.
+    ///
+    /// Several threads may call it at once. The options of the consumer's first call hold for good.
+    /// *Errors*: throws if the consumer ends for another reason, and if `concurrency` is not 1.
+    template <std::invocable<const delivery&> Handler>
+    void run(Handler&& handler, const run_options& options = {}) const {
+        static_assert(std::is_void_v<std::invoke_result_t<Handler&, const delivery&>>,
+                      "a blocking handler returns nothing; answer a request with consumer.reply");
+        run_function(std::ref(handler), options);
+    }
+
+    /// Acknowledges a delivery. Like the next four it never waits.
     settle_result ack(delivery_id which) const;
+    /// Also acknowledges all earlier deliveries, except those that `run` is about to requeue.
     settle_result ack_up_to(delivery_id which) const;
+    /// With `requeue` the message comes again at once. For retries with pauses, use `run`.
     settle_result nack(delivery_id which, bool requeue) const;
+    /// Like `nack`, for the same deliveries as `ack_up_to`.
+    settle_result nack_up_to(delivery_id last, bool requeue) const;
     settle_result reject(delivery_id which, bool requeue) const;
 
     /// Answers a request and acknowledges it. The reply goes to the request's `reply_to` with its
@@ -151,7 +174,10 @@ class consumer {
   private:
     friend class client;
     struct state;
+    class runner;
     explicit consumer(std::shared_ptr<state> of) : state_(std::move(of)) {}
+    void run_function(const std::function<void(const delivery&)>& handler,
+                      const run_options& options) const;
 
     std::shared_ptr<state> state_;
 };
@@ -183,7 +209,8 @@ class rpc_client {
 /// heartbeats and reconnects while no call is being made.
 ///
 /// The callbacks of its options run one at a time on a second thread, so a slow one holds up no
-/// call. They may use `request_stop` and `stop_requested`; other calls throw there.
+/// call. They may use `request_stop`, `stop_requested`, `is_connected` and `is_blocked`; other
+/// calls throw there.
 /// *Lifetimes*: the destructor of the last handle waits for outstanding outcomes and closes in good
 /// order, for `timing::call_timeout` at most. It also waits for a callback that is running.
 class client {
@@ -229,9 +256,14 @@ class client {
     /// The present name of a server-named queue, which gets another on each connection.
     [[nodiscard]] std::string queue_name(std::string_view declared) const;
     [[nodiscard]] counters read_counters() const;
+    /// Like `taskwire::client::is_connected`. It takes no lock.
+    [[nodiscard]] bool is_connected() const;
+    /// Like `taskwire::client::is_blocked`.
+    [[nodiscard]] bool is_blocked() const;
 
-    /// Makes `next` and `next_within` of all its consumers return nothing, from now on. All else
-    /// goes on, so work in hand can be finished and acknowledged. Not for signal handlers.
+    /// Makes `next` and `next_within` of all its consumers return nothing, from now on, and `run`
+    /// return after its present handler. All else goes on, so work in hand can be finished and
+    /// acknowledged. Not for signal handlers.
     void request_stop() const;
     [[nodiscard]] bool stop_requested() const;
     /// Replaces the handlers of these signals: the first signal does `request_stop`, a further one

@@ -133,6 +133,8 @@ struct client::state : detail::blocking_owner, std::enable_shared_from_this<stat
         return make_blocking_state<Member>(std::move(self), std::move(opened));
     }
 
+    /// Callbacks may read it while the destructor releases the core.
+    std::shared_ptr<const detail::connection_status> status;
     bool is_open = false;
     std::atomic<bool> is_exiting = false;
     detail::exit_listener at_exit = [this](time_point deadline) { on_exit(deadline); };
@@ -146,6 +148,7 @@ client::client(const client_options& options, const timing& times)
     state_->held = detail::handle{std::make_shared<client_core>(context.loop.make_queue(),
                                                                 std::move(adopted), &context.host)};
     auto& core = state_->core();
+    state_->status = core.queue().records().status;
     failure fault;
     if (!call.await(core, std::bind_front(&client_core::start, &core),
                     [&](const failure& outcome) { fault = outcome; }))
@@ -241,6 +244,14 @@ std::string client::queue_name(std::string_view declared) const {
 counters client::read_counters() const {
     const blocking_call call{state_};
     return state_->core().read_counters();
+}
+
+bool client::is_connected() const {
+    return require_state(state_).status->is_connected;
+}
+
+bool client::is_blocked() const {
+    return require_state(state_).status->is_blocked;
 }
 
 void client::request_stop() const {

@@ -1,6 +1,9 @@
 #pragma once
 
+#include <atomic>
+
 #include <taskwire/detail/blocking/blocking_member.hpp>
+#include <taskwire/detail/consuming/failed_deliveries.hpp>
 #include <taskwire/detail/consuming/rpc_core.hpp>
 
 /// The states of the handles that a blocking client opens.
@@ -12,17 +15,24 @@ struct publisher::state : detail::blocking_member<detail::publisher_core> {
 
 struct consumer::state : detail::blocking_member<detail::consumer_core> {
     using blocking_member::blocking_member;
+    ~state() {
+        const detail::shared_loop::visit locked{context->loop};
+        failed = nullptr;
+    }
 
-    /// The write is delayed only while further deliveries are buffered. Otherwise the broker may be
-    /// waiting for this settlement before it delivers more.
+    /// Counts a settlement. Its write may be delayed only while further deliveries are buffered.
+    /// Otherwise the broker may be waiting for it before it delivers more.
+    bool may_delay_settlement() {
+        return !completes_half(core().options().prefetch_count) && core().has_ready();
+    }
+
     template <class Method>
     static settle_result settle(const std::shared_ptr<state>& self, delivery_id message,
                                 const Method& method) {
         detail::blocking_call call{self};
-        auto& core = self->core();
-        if (!self->completes_half(core.options().prefetch_count) && core.has_ready())
+        if (self->may_delay_settlement())
             call.linger();
-        return core.settle(message.channel, method);
+        return self->core().settle(message.channel, method);
     }
 
     /// The broker does not deliver `no_ack` messages again, so a stop must not hide the last ones.
@@ -35,6 +45,9 @@ struct consumer::state : detail::blocking_member<detail::consumer_core> {
                                   timeout within);
 
     bool is_cancelled = false;
+    std::atomic<bool> is_closed = false;               ///< `close` was called
+    std::shared_ptr<detail::failed_deliveries> failed; ///< since the first `run`
+    std::uint16_t runner_count = 0;                    ///< threads in `run`
     blocking::client owner;
     std::vector<publisher> idle_publishers; ///< for replies; guarded by the loop's lock
 };
