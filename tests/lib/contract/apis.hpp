@@ -41,6 +41,15 @@ class asio_api {
     }
     void nack(delivery_id message, bool requeue) { consumer_.nack(message, requeue, ignore); }
     void reject(delivery_id message, bool requeue) { consumer_.reject(message, requeue, ignore); }
+    void nack_up_to(delivery_id last, bool requeue) { consumer_.nack_up_to(last, requeue, ignore); }
+
+    void publish_and_forget() {
+        if (!publisher_)
+            publisher_ = take(client_.open_publisher({}, use_future));
+        publisher_.publish({}, {}, "", [](const publish_outcome&) {});
+    }
+    bool is_connected() const { return client_.is_connected(); }
+    bool is_blocked() const { return client_.is_blocked(); }
 
     void pause() { take(consumer_.pause(use_future)); }
     void resume() { take(consumer_.resume(use_future)); }
@@ -55,6 +64,7 @@ class asio_api {
     client_thread thread_;
     client client_;
     consumer consumer_;
+    publisher publisher_;
 };
 
 class blocking_api {
@@ -75,6 +85,15 @@ class blocking_api {
     void ack(delivery_id message) { consumer_ ? consumer_.ack(message) : client_.ack(message); }
     void nack(delivery_id message, bool requeue) { consumer_.nack(message, requeue); }
     void reject(delivery_id message, bool requeue) { consumer_.reject(message, requeue); }
+    void nack_up_to(delivery_id last, bool requeue) { consumer_.nack_up_to(last, requeue); }
+
+    void publish_and_forget() {
+        if (!messages_)
+            messages_ = blocking::batch{client_.open_publisher()};
+        messages_.publish({}, {}, "");
+    }
+    bool is_connected() const { return client_.is_connected(); }
+    bool is_blocked() const { return client_.is_blocked(); }
 
     void pause() { consumer_.pause(); }
     void resume() { consumer_.resume(); }
@@ -86,6 +105,7 @@ class blocking_api {
   private:
     blocking::client client_;
     blocking::consumer consumer_;
+    blocking::batch messages_;
 };
 
 /// It dispatches one callback at a time, so the program sees only the deliveries that it asks for.
@@ -113,6 +133,13 @@ class loop_api {
     void ack(delivery_id message) { client_.ack(message); }
     void nack(delivery_id message, bool requeue) { client_.nack(message, requeue); }
     void reject(delivery_id message, bool requeue) { client_.reject(message, requeue); }
+    void nack_up_to(delivery_id last, bool requeue) { client_.nack_up_to(last, requeue); }
+
+    void publish_and_forget() {
+        client_.publish({}, {}, "", [](const publish_outcome&) {});
+    }
+    bool is_connected() const { return client_.is_connected(); }
+    bool is_blocked() const { return client_.is_blocked(); }
 
     void pause() { client_.pause(consumer_); }
     void resume() { client_.resume(consumer_); }

@@ -52,6 +52,23 @@ TEST_SUITE("contract") {
         });
     }
 
+    TEST_CASE_TEMPLATE("nack_up_to requeues or discards the earlier deliveries too", Api, asio_api,
+                       blocking_api, loop_api) {
+        for (const std::string queue_type : {"classic", "quorum"}) {
+            message_ledger ledger{{.queue_type = queue_type, .options = {.prefetch_count = 3}}, 3};
+            Api program{ledger.program_options()};
+            ledger.declare_and_consume(program);
+            const std::array first{next_of(program), next_of(program), next_of(program)};
+            program.nack_up_to(first[1], true);
+            const std::array repeated{next_of(program), next_of(program)};
+            program.nack_up_to(repeated[0], false);
+            ledger.note_handled(first[2]);
+            ledger.note_handled(repeated[0]);
+            program.close();
+            ledger.judge();
+        }
+    }
+
     TEST_CASE_TEMPLATE("acknowledgements leave the deliveries between them unsettled", Api,
                        asio_api, blocking_api, loop_api) {
         in_every_setting([](const setting& chosen) {

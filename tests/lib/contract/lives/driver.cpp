@@ -6,6 +6,7 @@
 
 #include <taskwire/detail/broker/broker_version.hpp>
 
+#include "blocking_run_program.hpp"
 #include "ledger.hpp"
 #include "programs.hpp"
 #include "surroundings.hpp"
@@ -50,7 +51,9 @@ class driver {
         case operation::ack_up_to:
         case operation::ack_up_to_settled:
         case operation::ack_up_to_unknown:
-            return ack_up_to(next);
+        case operation::nack_up_to_requeue:
+        case operation::nack_up_to_discard:
+            return settle_up_to(next);
         case operation::publish:
         case operation::commit:
         case operation::rollback:
@@ -114,7 +117,7 @@ class driver {
         if constexpr (has_subscription) {
             const auto version =
                 log_.access([](const history& past) { return past.broker_version; });
-            const auto margin = life_.interface == api::run ? 4s : 1s;
+            const auto margin = life_.is_run() ? 4s : 1s;
             const auto length =
                 version < detail::broker_version{4, 3, 0} ? 2s : short_consumer_timeout + margin;
             const auto end = std::chrono::steady_clock::now() + length;
@@ -172,7 +175,7 @@ class driver {
     }
 
     /// A client has no `ack_up_to` for the messages of basic.get.
-    void ack_up_to(const step& next) {
+    void settle_up_to(const step& next) {
         if constexpr (can_hold) {
             std::vector<std::size_t> positions;
             for (std::size_t position = 0; position < held_.size(); ++position)
@@ -190,21 +193,25 @@ class driver {
                 const bool rejects = life_.queue.kind != queue_kind::stream && next.count % 2 == 0;
                 settle(rejects ? operation::reject_discard : operation::ack, position);
             }
-            const int unsettled_count = is_unknown ? 0 : finish_up_to(last);
-            if (const auto result = program_.ack_up_to(last))
+            const bool requeues = next.kind == operation::nack_up_to_requeue;
+            const bool is_nack = requeues || next.kind == operation::nack_up_to_discard;
+            const auto effect = requeues ? event_kind::requeued : event_kind::finished;
+            const int unsettled_count = is_unknown ? 0 : record_up_to(last, effect);
+            if (const auto result =
+                    is_nack ? program_.nack_up_to(last, requeues) : program_.ack_up_to(last))
                 log_.access([&](history& past) {
                     past.ack_up_to_calls.push_back({unsettled_count, *result});
                 });
         }
     }
 
-    int finish_up_to(delivery_id last) {
+    int record_up_to(delivery_id last, event_kind effect) {
         const auto is_covered = [last](const receipt& held) {
             return held.id.channel == last.channel && held.id.delivery_tag <= last.delivery_tag;
         };
         for (const auto& held : held_)
             if (is_covered(held))
-                record_settlement(event_kind::finished, held);
+                record_settlement(effect, held);
         return static_cast<int>(std::erase_if(held_, is_covered));
     }
 
@@ -321,6 +328,8 @@ void run_in_api(const plan& life, const client_options& options, surroundings& o
         return run_as<loop_program>(life, options, others, log);
     case api::channel:
         return run_as<channel_program>(life, options, others, log);
+    case api::blocking_run:
+        return run_as<blocking_run_program>(life, options, others, log);
     }
 }
 

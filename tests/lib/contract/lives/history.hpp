@@ -35,6 +35,7 @@ struct event {
     std::chrono::steady_clock::time_point time{};
 };
 
+/// Also one of `nack_up_to`.
 struct ack_up_to_call {
     int unsettled_count = 0; ///< how many deliveries it should settle
     settle_result result = settle_result::sent;

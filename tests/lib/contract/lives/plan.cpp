@@ -55,13 +55,13 @@ bool has_channel(const plan& life) {
     return life.interface == api::channel;
 }
 bool has_handler(const plan& life) {
-    return life.interface == api::run || life.interface == api::loop;
+    return life.is_run() || life.interface == api::loop;
 }
 bool has_transaction(const plan& life) {
     return life.is_transactional;
 }
 bool can_settle(const plan& life) {
-    return life.interface != api::run;
+    return !life.is_run();
 }
 bool can_take(const plan& life) {
     return can_settle(life) && has_consumer(life);
@@ -88,7 +88,7 @@ struct operation_row {
     int count_max; ///< 0: it has no count
 };
 
-constexpr std::array<operation_row, 24> operations{{
+constexpr std::array<operation_row, 26> operations{{
     {operation::take, "take", can_take, 8, 120},
     {operation::work, "work", has_consumer, 10, 120},
     {operation::catch_up, "catch_up", has_consumer, 0, 0},
@@ -104,6 +104,8 @@ constexpr std::array<operation_row, 24> operations{{
     {operation::ack_up_to, "ack_up_to", can_settle, 2, 120},
     {operation::ack_up_to_settled, "ack_up_to_settled", can_take, 2, 120},
     {operation::ack_up_to_unknown, "ack_up_to_unknown", can_take, 1, 0},
+    {operation::nack_up_to_requeue, "nack_up_to_requeue", can_reject, 1, 60},
+    {operation::nack_up_to_discard, "nack_up_to_discard", can_reject, 1, 60},
     {operation::publish, "publish", can_publish, 6, 120},
     {operation::commit, "commit", has_transaction, 3, 0},
     {operation::rollback, "rollback", has_transaction, 1, 0},
@@ -258,8 +260,9 @@ void make_outage(dice& random, plan& life) {
                                                               : timeout_source::consumer_argument,
                   .backlog = random.between(8, 12),
                   .spent_attempts = random.chance(50) ? 1 : 5};
-    choose_api(random, life, random.chance(50) ? api::run : api::loop);
-    if (life.interface == api::run)
+    choose_api(random, life,
+               random.pick<api>({{api::run, 1}, {api::blocking_run, 1}, {api::loop, 1}}));
+    if (life.is_run())
         life.consumer.prefetch_count = 1;
     life.handler = {.on_throw = random.chance(50) ? on_throw::requeue : on_throw::requeue_uncounted,
                     .on_drain = life.handler.on_drain};
@@ -335,7 +338,8 @@ void print_queue(std::ostream& output, const queue_plan& queue) {
 }
 
 void print_program(std::ostream& output, const plan& life) {
-    output << name_in({"asio", "run", "blocking", "loop", "channel"}, life.interface)
+    output << name_in({"asio", "run", "blocking", "loop", "channel", "blocking run"},
+                      life.interface)
            << (life.merges_acks ? "" : ", no merge_acks")
            << (life.is_transactional ? ", transactional" : "");
     if (has_consumer(life))
@@ -343,7 +347,7 @@ void print_program(std::ostream& output, const plan& life) {
     if (has_handler(life))
         output << ", " << life.handler.on_throw << " after " << life.handler.requeue_pause.count()
                << " ms";
-    if (life.interface == api::run)
+    if (life.is_run())
         output << ", " << life.handler.on_drain << ", concurrency " << life.handler.concurrency
                << ", handler time " << life.handler_time.count() << " ms";
 }
@@ -360,8 +364,12 @@ int plan::count(std::initializer_list<operation> kinds) const {
 plan draw_plan(std::uint64_t seed) {
     dice random{seed};
     plan life{.seed = seed};
-    life.interface = random.pick<api>(
-        {{api::asio, 2}, {api::run, 2}, {api::blocking, 2}, {api::loop, 3}, {api::channel, 2}});
+    life.interface = random.pick<api>({{api::asio, 2},
+                                       {api::run, 2},
+                                       {api::blocking, 2},
+                                       {api::loop, 3},
+                                       {api::channel, 2},
+                                       {api::blocking_run, 2}});
     life.queue = draw_queue(random, has_consumer(life));
     draw_options(random, life);
     // Chance alone rarely gives these shapes, and any few dozen seeds should contain them all.

@@ -14,11 +14,12 @@
 namespace taskwire::test::lives {
 
 enum class api {
-    asio,     ///< `consumer::next`
-    run,      ///< `consumer::run`
-    blocking, ///< `blocking::consumer::next`
-    loop,     ///< `loop_client::consume`
-    channel,  ///< basic.get on a plain `channel`
+    asio,         ///< `consumer::next`
+    run,          ///< `consumer::run`
+    blocking,     ///< `blocking::consumer::next`
+    loop,         ///< `loop_client::consume`
+    channel,      ///< basic.get on a plain `channel`
+    blocking_run, ///< `blocking::consumer::run`, on `concurrency` threads
 };
 
 enum class queue_kind { classic, quorum, stream };
@@ -47,10 +48,12 @@ enum class operation {
     reject_requeue,
     ack_or_discard, ///< in turns, so that nothing can merge them
     reject_discard,
-    ack_up_to,         ///< names the held delivery number `count`, or the last one
-    ack_up_to_settled, ///< the same, after it has settled that delivery
-    ack_up_to_unknown, ///< names a tag that was never delivered
-    publish,           ///< `count` messages to the same queue, on the same channel
+    ack_up_to,          ///< names the held delivery number `count`, or the last one
+    ack_up_to_settled,  ///< the same, after it has settled that delivery
+    ack_up_to_unknown,  ///< names a tag that was never delivered
+    nack_up_to_requeue, ///< like `ack_up_to`
+    nack_up_to_discard,
+    publish, ///< `count` messages to the same queue, on the same channel
     commit,
     rollback,
     pause,
@@ -101,6 +104,8 @@ struct plan {
     bool reads_counters = false;
     ending end = ending::close_client;
 
+    /// True if the library settles the deliveries.
+    bool is_run() const { return interface == api::run || interface == api::blocking_run; }
     /// The number of its steps that are of one of these kinds.
     int count(std::initializer_list<operation> kinds) const;
 };

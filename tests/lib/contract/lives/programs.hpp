@@ -132,6 +132,9 @@ class asio_program : public consumer_program {
     std::optional<settle_result> ack_up_to(delivery_id last) {
         return take(consumer_.ack_up_to(last, use_future));
     }
+    std::optional<settle_result> nack_up_to(delivery_id last, bool requeue) {
+        return take(consumer_.nack_up_to(last, requeue, use_future));
+    }
 
     void end() {
         if (life_.end != ending::destroy)
@@ -260,6 +263,9 @@ class channel_program : public asynchronous_program {
     std::optional<settle_result> ack_up_to(delivery_id last) {
         return take(channel_.send(spec::basic::ack{last.delivery_tag, true}, use_future));
     }
+    std::optional<settle_result> nack_up_to(delivery_id last, bool requeue) {
+        return take(channel_.send(spec::basic::nack{last.delivery_tag, true, requeue}, use_future));
+    }
 
     void publish(std::string_view queue, int message) {
         channel_.publish({.routing_key = queue}, {}, std::to_string(message),
@@ -282,9 +288,10 @@ class channel_program : public asynchronous_program {
     channel channel_;
 };
 
-class blocking_program {
+/// What the programs on a blocking client share.
+class synchronous_program {
   public:
-    blocking_program(const plan& life, const client_options& options, journal& log)
+    synchronous_program(const plan& life, const client_options& options, journal& log)
         : life_(life), log_(log), client_(options) {}
 
     void declare(const spec::queue::declare& method) { client_.request(method); }
@@ -292,6 +299,29 @@ class blocking_program {
         consumer_ = client_.open_consumer(queue, options);
     }
     std::uint64_t received_count() { return client_.read_counters().delivered; }
+
+    void pause() { consumer_.pause(); }
+    void resume() { consumer_.resume(); }
+    void set_prefetch(std::uint16_t count) { consumer_.set_prefetch(count); }
+    void cancel() { consumer_.cancel(); }
+
+    void end() {
+        if (life_.end == ending::close_consumer)
+            consumer_.close();
+        if (life_.end == ending::close_client)
+            client_.close();
+    }
+
+  protected:
+    const plan& life_;
+    journal& log_;
+    blocking::client client_;
+    blocking::consumer consumer_;
+};
+
+class blocking_program : public synchronous_program {
+  public:
+    using synchronous_program::synchronous_program;
 
     std::optional<delivery> next_within(std::chrono::milliseconds timeout) {
         return consumer_.next_within(timeout);
@@ -311,24 +341,9 @@ class blocking_program {
         held.is_from_get ? client_.reject(held.id, requeue) : consumer_.reject(held.id, requeue);
     }
     std::optional<settle_result> ack_up_to(delivery_id last) { return consumer_.ack_up_to(last); }
-
-    void pause() { consumer_.pause(); }
-    void resume() { consumer_.resume(); }
-    void set_prefetch(std::uint16_t count) { consumer_.set_prefetch(count); }
-    void cancel() { consumer_.cancel(); }
-
-    void end() {
-        if (life_.end == ending::close_consumer)
-            consumer_.close();
-        if (life_.end == ending::close_client)
-            client_.close();
+    std::optional<settle_result> nack_up_to(delivery_id last, bool requeue) {
+        return consumer_.nack_up_to(last, requeue);
     }
-
-  private:
-    const plan& life_;
-    journal& log_;
-    blocking::client client_;
-    blocking::consumer consumer_;
 };
 
 /// It dispatches one callback at a time, so that it sees few deliveries besides those that it asks
@@ -384,6 +399,10 @@ class loop_program {
     /// This API reports no result.
     std::optional<settle_result> ack_up_to(delivery_id last) {
         client_.ack_up_to(last);
+        return {};
+    }
+    std::optional<settle_result> nack_up_to(delivery_id last, bool requeue) {
+        client_.nack_up_to(last, requeue);
         return {};
     }
 

@@ -1,0 +1,80 @@
+#pragma once
+
+#include <thread>
+#include <vector>
+
+#include "programs.hpp"
+
+namespace taskwire::test::lives {
+
+/// Each call of its handler waits until `receive` has chosen a reaction for it, or the end begins.
+/// It ends as the manual says: it requests a stop, waits for its threads, and closes.
+class blocking_run_program : public synchronous_program {
+  public:
+    using synchronous_program::synchronous_program;
+    blocking_run_program(const blocking_run_program&) = delete;
+    blocking_run_program& operator=(const blocking_run_program&) = delete;
+    ~blocking_run_program() { stop(); }
+
+    void start(std::string_view queue, const consumer_options& options) {
+        synchronous_program::start(queue, options);
+        for (int count = 0; count < life_.handler.concurrency; ++count)
+            threads_.push_back(std::async(std::launch::async, [this] { run(); }));
+    }
+
+    std::optional<receipt> receive(reaction response, std::chrono::milliseconds timeout) {
+        std::unique_lock lock{mutex_};
+        permit_ = response;
+        changed_.notify_all();
+        changed_.wait_for(lock, timeout, [this] { return !permit_; });
+        permit_.reset();
+        return std::exchange(handled_, std::nullopt);
+    }
+
+    void end() {
+        stop();
+        for (const auto& thread : threads_)
+            if (thread.wait_for(patience) != std::future_status::ready)
+                log_.add_error("run does not end");
+        synchronous_program::end();
+    }
+
+  private:
+    void run() {
+        auto options = life_.handler;
+        options.concurrency = 1;
+        try {
+            consumer_.run([this](const delivery& message) { handle(message); }, options);
+        } catch (const std::exception& fault) {
+            log_.add_error(fault.what());
+        }
+    }
+
+    void stop() {
+        client_.request_stop();
+        const std::scoped_lock lock{mutex_};
+        is_stopping_ = true;
+        changed_.notify_all();
+    }
+
+    void handle(const delivery& message) {
+        const auto arrival = record_arrival(log_, event_kind::delivered, message);
+        std::this_thread::sleep_for(life_.handler_time);
+        std::unique_lock lock{mutex_};
+        changed_.wait(lock, [this] { return permit_ || is_stopping_; });
+        handled_ = arrival;
+        changed_.notify_all();
+        if (std::exchange(permit_, std::nullopt) == reaction::fail)
+            fail_handler(log_, arrival);
+        log_.add({event_kind::finished, arrival.message});
+    }
+
+    std::mutex mutex_;
+    std::condition_variable changed_;
+    std::optional<reaction> permit_;
+    std::optional<receipt> handled_;
+    bool is_stopping_ = false;
+    std::vector<std::future<void>> threads_;
+};
+
+} // namespace taskwire::test::lives
