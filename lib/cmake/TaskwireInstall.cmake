@@ -39,7 +39,8 @@ install(FILES ${PROJECT_SOURCE_DIR}/lib/README.md ${PROJECT_SOURCE_DIR}/lib/CHAN
     DESTINATION ${CMAKE_INSTALL_DATAROOTDIR}/doc/libtaskwire-dev COMPONENT dev)
 install(DIRECTORY ${PROJECT_SOURCE_DIR}/lib/docs ${PROJECT_SOURCE_DIR}/lib/examples
     DESTINATION ${CMAKE_INSTALL_DATAROOTDIR}/doc/libtaskwire-dev COMPONENT dev
-    FILES_MATCHING PATTERN "*.md" PATTERN "*.[ch]pp")
+    FILES_MATCHING PATTERN "*.md" PATTERN "*.[ch]pp" PATTERN "*.[ch]"
+    REGEX "/older_project/CMakeLists.txt$")
 
 # Another name of the component.
 install(CODE "execute_process(COMMAND \"${CMAKE_COMMAND}\" --install \"${PROJECT_BINARY_DIR}\"

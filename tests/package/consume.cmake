@@ -7,6 +7,7 @@ file(REMOVE_RECURSE ${WORK})
 set(options -S ${CMAKE_CURRENT_LIST_DIR}/consumer -B ${WORK}/build -G ${GENERATOR}
     -D CMAKE_CXX_COMPILER=${COMPILER}
     -D OWN_ASIO=ON
+    -D OLDER_PROJECT=${SOURCE}/lib/examples/older_project
     -D CMAKE_DISABLE_FIND_PACKAGE_Python3=ON
     -D CMAKE_DISABLE_FIND_PACKAGE_pugixml=ON)
 if(SANITIZE)
@@ -39,6 +40,8 @@ if(symbols MATCHES "work_queue|task_format")
 endif()
 run(${CMAKE_COMMAND} --build ${WORK}/build --parallel 1 --target unit_test)
 run(${WORK}/build/unit_test)
+run(${CMAKE_COMMAND} --build ${WORK}/build --parallel 1 --target server tool)
+run(${CMAKE_CURRENT_LIST_DIR}/older_project_test.py ${WORK}/build/older_project)
 if(NOT SANITIZE) # see lib/docs/platforms.md
     run(${CMAKE_COMMAND} --build ${WORK}/build --parallel 1 --target own_asio)
 endif()

@@ -1,0 +1,47 @@
+// The only file of the project that is compiled as C++20. No exception may leave it.
+#include "events.h"
+
+#include <atomic>
+#include <exception>
+#include <iostream>
+#include <thread>
+
+#include <taskwire/loop_client.hpp>
+
+struct events {
+    explicit events(const char* url)
+        : client(url, {.publisher = {.on_loss = taskwire::on_loss::publish_again}}) {}
+
+    std::atomic<int> unconfirmed_count = 0;
+    taskwire::loop_client client;
+    std::thread dispatcher{[this] { client.run(); }};
+};
+
+events* events_open(const char* url) try {
+    return new events{url};
+} catch (const std::exception& fault) {
+    std::cerr << "events_open: " << fault.what() << '\n';
+    return nullptr;
+}
+
+void events_emit(events* sender, const char* queue, const char* text) try {
+    ++sender->unconfirmed_count;
+    sender->client.publish({.routing_key = queue, .mandatory = true},
+                           {.delivery_mode = taskwire::delivery_mode::persistent}, text,
+                           [sender](const taskwire::publish_outcome& outcome) {
+                               if (outcome.confirmed())
+                                   --sender->unconfirmed_count;
+                               else
+                                   std::cerr << "an event may be lost: " << outcome << '\n';
+                           });
+} catch (const std::exception& fault) {
+    std::cerr << "events_emit: " << fault.what() << '\n';
+}
+
+int events_close(events* sender) {
+    sender->client.close();
+    sender->dispatcher.join();
+    const int count = sender->unconfirmed_count;
+    delete sender;
+    return count;
+}
