@@ -7,8 +7,8 @@ foreach(name IN ITEMS new_task worker overview blocking_new_task blocking_worker
 endforeach()
 
 # Small programs, one for each topic. Each is built when it is asked for: taskwire_example_NAME.
-foreach(name IN ITEMS back_pressure callbacks dead_letters dial_http dial_socks5 dial_unix futures
-        loop_hello loop_poll rpc service stream topics)
+foreach(name IN ITEMS back_pressure blocking_retries callbacks dead_letters dial_http dial_socks5
+        dial_unix futures loop_daemon loop_hello loop_poll rpc service stream topics)
     add_executable(taskwire_example_${name} EXCLUDE_FROM_ALL ${name}.cpp)
     set_target_properties(taskwire_example_${name} PROPERTIES OUTPUT_NAME ${name})
     target_link_libraries(taskwire_example_${name} PRIVATE taskwire::client)

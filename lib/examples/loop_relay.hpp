@@ -32,7 +32,7 @@ inline void start_relay(taskwire::loop_client& client) {
             else if (outcome.status() == returned || outcome.status() == nacked)
                 client.close(); // the outbox is missing or full; the message stays in the inbox
             else
-                client.nack(id, /*requeue=*/true);
+                client.nack(id, /*requeue=*/true); // without a pause; loop_daemon.cpp has one
         };
         client.publish({.routing_key = "outbox", .mandatory = true}, {.delivery_mode = 2},
                        message.body(), settle);

@@ -22,7 +22,7 @@ void bill_orders(const taskwire::client_options& options, const std::function<bo
         if (outcome.confirmed())
             orders.ack(*order);
         else
-            orders.nack(*order, true);
+            orders.nack(*order, true); // without a pause; blocking_retries.cpp has one
     }
 }
 

@@ -19,11 +19,11 @@ LINE_WIDTH = 84
 # These functions come first on a page, in the order in which a program calls them.
 MAIN_FUNCTIONS = ("connect", "open", "open_no_ack", "open_publisher", "open_consumer", "open_channel", "publish",
                   "publish_again", "ready", "consume", "next", "next_within", "run", "ack", "ack_up_to", "nack",
-                  "reject")
+                  "nack_up_to", "reject")
 INTRODUCTION = """
 These names are in the namespace `taskwire`. Start with [`client`](taskwire-client.md) for Asio,
 [`blocking::client`](taskwire-blocking-client.md) for ordinary threads, or
-[`loop_client`](taskwire-loop_client.md) for your own event loop. The AMQP methods are in
+[`loop_client`](taskwire-loop_client.md) for a daemon or your own event loop. The AMQP methods are in
 [`spec`](taskwire-spec.md). [The library's manual](../lib/README.md) explains how to use them.
 """
 SPEC_INTRODUCTION = """

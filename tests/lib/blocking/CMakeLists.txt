@@ -4,11 +4,13 @@ if(NOT TARGET taskwire_client)
 endif()
 
 add_executable(blocking_test broker_test.cpp closing_test.cpp credentials_test.cpp process_test.cpp
-    scripted_test.cpp stderr_test.cpp work_queue_scripted_test.cpp work_queue_test.cpp
+    run_test.cpp scripted_test.cpp stderr_test.cpp work_queue_scripted_test.cpp work_queue_test.cpp
     writes_test.cpp)
-target_link_libraries(blocking_test PRIVATE taskwire_test_main taskwire_scripted_server)
+target_link_libraries(blocking_test PRIVATE taskwire::testing taskwire_test_main
+    taskwire_scripted_server)
 taskwire_add_test(blocking.scripted fast CERTIFICATES THREADED
     COMMAND blocking_test --test-suite=scripted)
+taskwire_add_test(blocking.run fast THREADED COMMAND blocking_test --test-suite=run)
 if(NOT WIN32)
     taskwire_add_test(blocking.process fast CERTIFICATES THREADED
         COMMAND blocking_test --test-suite=process)
@@ -35,7 +37,8 @@ if(TARGET taskwire_example_blocking_worker)
     taskwire_add_test(blocking.examples extra BROKER EVERY_VERSION
         COMMAND ${with_url} ${CMAKE_CURRENT_SOURCE_DIR}/examples_test.py
         PROGRAMS taskwire_example_blocking_worker taskwire_example_blocking_new_task
-            taskwire_example_blocking_importer taskwire_example_forward
+            taskwire_example_blocking_importer taskwire_example_blocking_retries
+            taskwire_example_forward
         PROPERTIES RESOURCE_LOCK task_queue)
 endif()
 

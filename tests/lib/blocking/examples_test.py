@@ -1,15 +1,19 @@
 #!/usr/bin/python3
 """The blocking examples on the broker of $AMQP_URL, with pika at the other end."""
 import os
+import pathlib
 import select
 import signal
 import subprocess
+import tempfile
+import textwrap
 import unittest
 import uuid
 
 import pika
 
 from harness.paths import EXAMPLE_PROGRAMS, LIB
+from harness.waiting import until
 
 PROGRAMS = EXAMPLE_PROGRAMS
 PATIENCE_S = 120
@@ -56,6 +60,29 @@ class Examples(unittest.TestCase):
         self.assertEqual(worker.returncode, 0)
         run("new_task")
         self.assertEqual(self.take("task_queue", 1), ["hello"])
+
+    def test_the_page_shows_the_handler_of_the_retrying_worker(self):
+        block = (LIB / "docs" / "blocking.md").read_text().split("## Retries")[1].split("```")[1]
+        self.assertIn(textwrap.indent(block.removeprefix("cpp\n"), "    "),
+                      (LIB / "examples" / "blocking_retries.cpp").read_text())
+
+    def test_the_retrying_worker_outlasts_an_outage_of_its_database(self):
+        queue, orders = self.queue("order_log", {"x-queue-type": "quorum"}), [str(each) for each in range(100)]
+        for order in orders:
+            self.channel.basic_publish("", queue, order)
+        database = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory())) / "down/orders"
+        worker = self.enterContext(subprocess.Popen([PROGRAMS / "blocking_retries", database], bufsize=0,
+                                                    stderr=subprocess.PIPE))
+        self.addCleanup(worker.kill)
+        for _ in range(3):
+            self.assertTrue(select.select([worker.stderr], [], [], PATIENCE_S)[0])
+            self.assertIn(b"'order_log': a handler has failed: cannot write", worker.stderr.readline())
+        database.parent.mkdir()
+        until(lambda: database.exists() and len(database.read_text().split()) >= len(orders), "all orders")
+        worker.terminate()
+        self.assertEqual(worker.wait(PATIENCE_S), 0)
+        self.assertCountEqual(database.read_text().split(), orders)
+        self.assertIsNone(self.channel.basic_get(queue)[0])
 
     def test_forward_keeps_the_properties_and_counts_the_hop(self):
         self.assertIn((LIB / "examples" / "forward.cpp").read_text(), (LIB / "docs" / "messages.md").read_text())

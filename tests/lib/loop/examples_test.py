@@ -86,6 +86,39 @@ class Examples(unittest.TestCase):
                                          env={**os.environ, "AMQP_URL": self.node.url})
         self.assertCountEqual(output.split(), ["confirmed", "hello"])
 
+    def test_the_daemon_starts_before_its_broker_and_loses_nothing(self):
+        def await_text(stream, text):
+            output = b""
+            while text not in output:
+                self.assertTrue(select.select([stream], [], [], PATIENCE_S)[0], text)
+                output += (piece := stream.read(4096))
+                self.assertTrue(piece, output)
+
+        self.broker("stop")
+        daemon = spawn(self, [PROGRAMS / "loop_daemon"], env={**os.environ, "AMQP_URL": self.node.url},
+                       stdout=subprocess.PIPE, stderr=subprocess.PIPE, bufsize=0)
+        await_text(daemon.stderr, b"cannot connect")
+        for command in ("resume", "restart"):
+            self.broker(command)
+            for queue in ("orders", "refunds"):
+                with channel_at(self.node.url) as channel:
+                    channel.queue_declare(queue, durable=True)
+                    channel.basic_publish("", queue, command)
+                await_text(daemon.stdout, f"{queue}: {command}".encode())
+        daemon.terminate()
+        log = daemon.communicate(timeout=PATIENCE_S)[1].decode()
+        self.assertEqual(daemon.returncode, 0, log)
+
+        numbers = {"north": set(), "south": set()}
+        with channel_at(self.node.url) as channel:
+            while body := channel.basic_get("events", auto_ack=True)[2]:
+                source, number = body.decode().split()
+                numbers[source].add(int(number))
+            for queue in ("orders", "refunds"):
+                self.assertIsNone(channel.basic_get(queue)[0])
+        for found in numbers.values():
+            self.assertEqual(found, set(range(max(found) + 1)))
+
     def test_a_stalled_loop_and_a_restart_lose_nothing(self):
         relays = [Relay(self, f"loop_{name}") for name in ("poll", "libuv", "qt")]
         for relay in relays:

@@ -21,7 +21,7 @@ from toolchain import SOURCE, SUPPORT, Row, Toolchain
 
 BROKER_SH = SUPPORT / "broker.sh"
 EXAMPLES = ("new_task", "worker", "overview", "blocking_new_task", "blocking_worker",
-            "blocking_importer", "forward")
+            "blocking_importer", "blocking_retries", "forward")
 WARNING = re.compile(r"^.*(?:\bwarning: |: note: |CMake \w* ?Warning).*$", re.MULTILINE)
 
 
