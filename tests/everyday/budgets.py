@@ -22,7 +22,7 @@ worker              | 2           | 4+1j+1q  | 12+1j+4f+2s | 50+1t+10f+2s | 10  
 + --reply           |             |          |             | 10           |      |           |
 + --then            |             |          |             | 15+1t        |      | 2         |
 + --ack-deadline    |             | 1        | 4           | 20           |      |           |
-+ --shared-jobs     | 1           | 2        | 4           | 30+1t+20s    |      |           |
++ --shared-jobs     | 1           | 1        | 4           | 30+1t+20s    |      |           |
 + --shared-rate     | 1           | 1        | 4           | 30+3t+20s    |      |           |
 schedule            | 1           | 3        | 6+4s        | 60+25s       |      | 2         | 0
 status              | 2           | 16       | 12          | 20           |      | 8         | 0

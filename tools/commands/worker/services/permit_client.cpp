@@ -88,7 +88,6 @@ asio::awaitable<void> permit_client::prepare() {
             co_await connect();
         co_await replace_channel();
     }
-    co_await open_check_channel();
     co_await declare(options_.queues.permits);
     co_await declare(options_.queues.line);
     if (options_.records_starts)
@@ -111,13 +110,18 @@ asio::awaitable<void> permit_client::replace_channel() {
     channel_ = co_await connection_->open_channel();
 }
 
-/// This precedes the first permit, because the broker closes a connection that exceeds a limit on
-/// channels, and that would free the permits.
+/// The broker closes a connection that exceeds a limit on channels, which would free the permits.
+/// So the control connection first finds out whether there is room.
 asio::awaitable<void> permit_client::open_check_channel() {
-    if (!can_verify() || (check_channel_ && !check_channel_.reason()))
-        co_return;
     try {
-        check_channel_ = co_await connection_->open_channel();
+        if (!pool_.is_sharing(purpose::control))
+            co_await pool_.open_side_channel(request_risk::always);
+    } catch (const error&) { // any other error says nothing about channels
+    }
+    co_await pool_.await_closed_channels();
+    try {
+        if (can_verify())
+            check_channel_ = co_await connection_->open_channel();
     } catch (const error& fault) {
         if (fault.code() != errc::channels_exhausted)
             throw;
@@ -198,10 +202,11 @@ asio::awaitable<bool> permit_client::verify() {
     if (permits_.empty())
         co_return false;
     try {
-        co_await open_check_channel();
+        if (!check_channel_ || check_channel_.reason())
+            co_await open_check_channel();
         const channel checked = check_channel_;
         const spec::basic::get request{.queue = queue(), .no_ack = true};
-        if (checked)
+        if (checked && can_verify())
             co_await checked.request(request);
         co_return true;
     } catch (const error&) { // the loss of the connection is reported to on_lost

@@ -27,7 +27,6 @@ class permit_client {
     struct settings {
         limit_queues queues;
         bool records_starts = false;
-        bool verifies_permits = false;
         bool must_exist = false;
         /// Called when the broker has ended a consumer, or the connection is lost.
         std::function<void(const error&)> on_lost;
@@ -50,7 +49,7 @@ class permit_client {
     /// Finds out whether the user may record starts. Call prepare() first.
     asio::awaitable<publish_outcome> try_publishing();
     /// False if a limit on channels leaves none for verify().
-    bool can_verify() const { return options_.verifies_permits && !pool_.is_short_of_channels(); }
+    bool can_verify() const { return !pool_.is_short_of_channels(); }
     /// Returns true if the leader of the permits' queue has answered, and false after any error.
     /// It may run beside another request.
     asio::awaitable<bool> verify();
@@ -83,7 +82,7 @@ class permit_client {
     asio::awaitable<bool> send_numbered(std::string id, std::uint64_t number);
 
     strand strand_;
-    connection_pool& pool_;
+    connections& pool_;
     control_channel& control_;
     settings options_;
     connection_ptr connection_; // null before the first request

@@ -29,7 +29,6 @@ shared_limit::shared_limit(const service_context& context, scheduling::permit_po
       client_(context.pool,
               {.queues = plan_limit_queues(context.options.limit_name, pool.limit().is_rate()),
                .records_starts = pool.limit().records_starts(),
-               .verifies_permits = !pool.limit().is_rate(),
                .must_exist = context.options.shared.must_exist,
                .on_lost = [this](const error& fault) { on_failure(fault); }}),
       check_pause_(context.executor),
@@ -86,7 +85,10 @@ void shared_limit::on_scheduled() {
     if (pool_.request_at() < wakes_at_)
         wake();
     check_.update(pool_.has_running_commands() && client_.can_verify(), clock::now());
-    if (check_.due_at() != scheduling::never && std::exchange(is_check_idle_, false))
+    if (check_.due_at() ==
+        scheduling::never) // an idle worker opens channels on its main connection
+        release_optional_channel();
+    else if (std::exchange(is_check_idle_, false))
         check_pause_.now();
     if (std::exchange(occupied_until_, pool_.occupied_until()) != pool_.occupied_until())
         record_pause_.now();
