@@ -140,7 +140,9 @@ client_options producer::make_client_options() {
     result.recovery.reconnect_for = reconnect.at_most;
     if (!options_.shared.reconnect)
         result.recovery.start_for = std::chrono::milliseconds::zero();
-    result.leave_silent_node = true;
+    // A classic reply queue is on the node that would be left, and resent tasks still name it. Each
+    // of them would hold a worker's slot while its reply cannot be confirmed.
+    result.leave_silent_node = !options_.waits || options_.reply_queue_type == queue_type::quorum;
     result.on_event = [this](const any_client_event& event) {
         if (const auto* lost = std::get_if<client_event::lost>(&event)) {
             blocked_ = false; // the broker tells the next connection again

@@ -144,12 +144,20 @@ class SilentNode(BalancerCase):
         self.taskwire("producer", "--confirm-timeout", "1s", "--reconnect", "no", self.queue, "task", expect=75)
         self.assertEqual((len(balancer.numbers), self.count()), (2, 0))
 
+    def test_the_producer_stays_with_its_classic_reply_queue(self):
+        balancer = self.use_proxy(Balancer)
+        balancer.is_cut_off = lambda number: True
+        self.broker += "," + self.direct
+        self.taskwire("producer", "--wait", "--confirm-timeout", "2s", self.queue, "task", expect=75)
+        self.assertEqual(self.count(), 0)
+
     def test_the_producer_moves_on_together_with_its_replies(self):
         self.start("--reply", self.queue, "--shell", "cat; echo")
         balancer = self.use_proxy(Balancer)
         balancer.is_cut_off = lambda number: True
         self.broker += "," + self.direct
-        producer, _ = self.start_producer("--confirm-timeout", "30s", stdin=subprocess.PIPE)
+        producer, _ = self.start_producer("--confirm-timeout", "30s", "--reply-queue-type", "quorum",
+                                          stdin=subprocess.PIPE)
         producer.stdin.write(b"task\n")
         self.hear(producer, "confirms nothing")
         self.assertEqual(producer.stdout.readline(), b"task\n")
