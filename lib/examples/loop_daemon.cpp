@@ -75,8 +75,9 @@ int main() {
     for (const auto* source : {"north", "south"})
         threads.emplace_back([&client, source] { emit_events(client, source); });
 
-    while (!is_stopping)
+    while (!is_stopping && !client.is_closed())
         client.run_for(100ms);
+    is_stopping = true;
     for (auto& thread : threads)
         thread.join();
     client.close();

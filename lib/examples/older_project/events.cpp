@@ -26,6 +26,8 @@ events* events_open(const char* url) try {
 
 void events_emit(events* sender, const char* queue, const char* text) try {
     ++sender->unconfirmed_count;
+    if (sender->client.is_closed()) // it has given up, and nothing dispatches any more
+        return;
     sender->client.publish({.routing_key = queue, .mandatory = true},
                            {.delivery_mode = taskwire::delivery_mode::persistent}, text,
                            [sender](const taskwire::publish_outcome& outcome) {

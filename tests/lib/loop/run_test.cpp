@@ -68,6 +68,27 @@ TEST_CASE("run returns when the client gives up") {
     CHECK(reason);
 }
 
+TEST_CASE("a close makes one more attempt for the messages that wait for a connection") {
+    testing::broker broker{patience};
+    broker.declare_queue("orders");
+    broker.stop();
+    auto options = broker.options();
+    options.recovery.pause_first = options.recovery.pause_max = 24h;
+    options.seed = 1;
+    bool is_pausing = false;
+    options.on_event = [&](const any_client_event&) { is_pausing = true; };
+    loop_client client{options, {.drain_timeout = patience}};
+    bool is_confirmed = false;
+    client.publish({.routing_key = "orders"}, {}, "job",
+                   [&](const publish_outcome& outcome) { is_confirmed = outcome.confirmed(); });
+    while (!is_pausing)
+        client.run_for(10ms);
+    broker.start();
+    client.close();
+    client.run();
+    CHECK(is_confirmed);
+}
+
 TEST_CASE("a callback can leave run by an exception, or by destroying the client") {
     testing::broker broker;
     auto client = std::make_unique<loop_client>(broker.options());

@@ -187,6 +187,8 @@ void loop_core::close(std::chrono::milliseconds drain_timeout) {
             end_reason_ = timeout_of(*client_, "drain_timeout");
         disconnect();
     });
+    if (!message_counts_.empty()) // the pause before the next attempt may outlast the drain
+        client_->retry_now();
     continue_closing();
 }
 
