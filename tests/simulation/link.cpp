@@ -9,6 +9,7 @@ void pipe::write(std::string_view bytes, time_point now) {
     if (mute_ || finished_ || bytes.empty())
         return;
     bytes_.append(bytes);
+    was_full_ = was_full_ || room() == 0;
     constexpr int pieces_max = 6;
     if (roll_.chance(network_.cut_reads))
         for (int i = 1; i < pieces_max && bytes.size() > 1; ++i) {

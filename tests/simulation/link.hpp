@@ -24,6 +24,8 @@ class pipe {
         return free >= network_.socket_capacity / 4 ? free : 0;
     }
     std::size_t under_way() const { return bytes_.size() - taken_; }
+    /// True if the writer has ever had to wait for room.
+    bool was_full() const { return was_full_; }
     void write(std::string_view bytes, time_point now);
     /// The writer has ended, for any reason: the reader learns it after all bytes.
     void finish(time_point now);
@@ -54,6 +56,7 @@ class pipe {
     time_point stalled_until_;
     bool finished_ = false; ///< the end is in flight, or has arrived
     bool mute_ = false;
+    bool was_full_ = false;
 };
 
 /// An acknowledgement as the application meant it, to compare with the broker's view of it; or the

@@ -106,8 +106,10 @@ void recovery_judge::judge_delay(time_point now) {
     const link& wire = *connection_.wire;
     const duration round_trip = 2 * (options_.latency + options_.jitter + 3ms);
     const bool times_out_first = options_.connection.request_timeout <= 2s + 2 * round_trip;
-    if (!wire.has_met_silence || wire.faulty || wire.has_met_alarm || connection_.has_refusal ||
-        times_out_first)
+    // Behind large messages in a full socket, a request takes many round trips.
+    const bool is_congested = wire.to_broker.was_full() || wire.to_client.was_full();
+    if (!wire.has_met_silence || is_congested || wire.faulty || wire.has_met_alarm ||
+        connection_.has_refusal || times_out_first)
         return;
     const auto round_trip_count =
         static_cast<duration::rep>(connection_.step_count + 3 * consumers_.size() + 12);

@@ -39,10 +39,10 @@ class world {
     }
 
     outcome live() {
-        const auto settling_end =
-            options_.faults_end + settling_time_max +
-            options_.task_count * 4 * (options_.work_max + options_.publish_pause + 1s);
-        while (now_ < options_.faults_end || !settled()) {
+        while (now_ < options_.faults_end)
+            step();
+        const auto settling_end = options_.faults_end + settling_time();
+        while (!settled()) {
             step();
             check(now_ <= settling_end, "all settles once the faults have stopped");
         }
@@ -63,6 +63,15 @@ class world {
     time_point now() const { return now_; }
 
   private:
+    /// Every copy that the faults have caused is worked on, too.
+    duration settling_time() const {
+        std::uint32_t copy_count = 0;
+        for (const auto& each : book_.tasks)
+            copy_count += std::max(each.published, 1U) - 1;
+        return settling_time_max + copy_count * options_.work_max +
+               options_.task_count * 4 * (options_.work_max + options_.publish_pause + 1s);
+    }
+
     bool settled() const {
         return book_.all_confirmed() && book_.all_worked() &&
                std::all_of(clients_.begin(), clients_.end(),

@@ -18,6 +18,19 @@ failure silence_failure(const std::string& queue) {
                             "' may be down; raise recovery.retry_refused_for to wait longer");
 }
 
+bool has_timed_out(const consumer_states::consumer& entry, const proto::connection& connection) {
+    return connection.reason_of(entry.watched_channel).code == errc::request_timed_out;
+}
+
+/// True if a consumer is overdue, or has timed out since.
+bool has_silent_consumer(consumer_states& consumers, const proto::connection& connection) {
+    bool is_found = consumers.has(consumer_state::overdue);
+    consumers.for_each([&](const consumer_states::consumer& entry) {
+        is_found = is_found || has_timed_out(entry, connection);
+    });
+    return is_found;
+}
+
 } // namespace
 
 // --- members come and go
@@ -167,7 +180,7 @@ void restoration::on_consumer_channel(member_id id, proto::channel_id channel, c
         entry->watched_channel = channel;
         consumers_.set(*entry, state::watched);
         // Consumers that start one by one must not add up their waits.
-        const bool is_hurried = pass_.one_by_one && consumers_.has(state::overdue);
+        const bool is_hurried = pass_.one_by_one && has_silent_consumer(consumers_, *connection_);
         set_wait(wait::consumers, now + (is_hurried ? answer_time / 10 : answer_time));
     }
     push(start);
@@ -304,8 +317,7 @@ bool restoration::may_wait_for_silent_queue(time_point now) const {
 /// A channel whose request has timed out keeps its number until the broker answers. Its consumer
 /// waits for that, or it would use up the channels of others.
 bool restoration::is_channel_blocked(const consumer& entry, time_point now) const {
-    return may_wait_for_silent_queue(now) &&
-           connection_->reason_of(entry.watched_channel).code == errc::request_timed_out;
+    return may_wait_for_silent_queue(now) && has_timed_out(entry, *connection_);
 }
 
 } // namespace taskwire::detail
