@@ -17,6 +17,7 @@ set(client_sources
     taskwire/publisher.cpp
     taskwire/trace_context.cpp
     taskwire/uri.cpp
+    taskwire/detail/async/body_pool.cpp
     taskwire/detail/async/completion_queue.cpp
     taskwire/detail/async/process.cpp
     taskwire/detail/async/records.cpp

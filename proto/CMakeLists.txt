@@ -6,7 +6,9 @@ add_library(taskwire_proto STATIC
     taskwire/printable.cpp
     taskwire/spec.gen.cpp
     taskwire/table.cpp
+    taskwire/proto/block_pool.cpp
     taskwire/proto/buffers.cpp
+    taskwire/proto/byte_buffer.cpp
     taskwire/proto/channel.cpp
     taskwire/proto/channel_table.cpp
     taskwire/proto/connection.cpp

@@ -183,7 +183,8 @@ void consumer::close(timeout within) const {
 delivery rpc_client::call(const spec::basic::publish& method,
                           const spec::basic::properties& properties, body_view body,
                           timeout within) const {
-    detail::outgoing request{method, properties, detail::offered_body{body}};
+    detail::outgoing request{method, properties, detail::offered_body{body},
+                             detail::require_state(state_).core().queue().records().bodies};
     blocking_call call{state_, std::chrono::milliseconds::max()};
     auto& core = state_->core();
     const auto start = [&](operation_id operation, auto done) {

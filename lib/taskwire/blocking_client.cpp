@@ -105,10 +105,10 @@ struct client::state : detail::blocking_owner, std::enable_shared_from_this<stat
     template <class Method>
     static reply<Method> request(const std::shared_ptr<state>& self, const Method& method,
                                  timeout within) {
-        auto& names = require_state(self).core().queue().records().names;
+        auto& shared = require_state(self).core().queue().records();
         reply<Method> result;
         request(self, proto::encode_method(method), within, [&](const proto::event::reply* answer) {
-            result = detail::reply_of<Method>::read(*answer, names);
+            result = detail::reply_of<Method>::read(*answer, shared);
         });
         return result;
     }

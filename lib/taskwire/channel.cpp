@@ -21,19 +21,19 @@ settle_result to_settle_result(std::error_code fault) {
 }
 
 owned<spec::queue::declare_ok>
-reply_of<spec::queue::declare>::read(const proto::event::reply& reply, kept_names& names) {
+reply_of<spec::queue::declare>::read(const proto::event::reply& reply, records& shared) {
     auto method = proto::decoded<spec::queue::declare_ok>(reply.arguments);
-    auto name = names.keep(method.queue);
+    auto name = shared.names.keep(method.queue);
     method.queue = *name;
     return {method, std::move(name)};
 }
 
-got reply_of<spec::basic::get>::read(const proto::event::reply& reply, kept_names&) {
+got reply_of<spec::basic::get>::read(const proto::event::reply& reply, records& shared) {
     spec::basic::get_ok method;
     wire::reader in{reply.arguments};
     if (reply.message == nullptr || !wire::decode(in, method))
         return {};
-    return {delivery{reply.channel, method, *reply.message}, method.message_count};
+    return {delivery{reply.channel, method, *reply.message, shared.bodies}, method.message_count};
 }
 
 } // namespace taskwire::detail

@@ -21,21 +21,19 @@ struct reply_of {
         owned<typename decltype([]<class First, class... Rest>(wire::method_list<First, Rest...>) {
             return std::type_identity<First>{};
         }(typename Method::replies{}))::type>;
-    static type read(const proto::event::reply& reply, kept_names&) {
-        return type{reply.arguments};
-    }
+    static type read(const proto::event::reply& reply, records&) { return type{reply.arguments}; }
 };
 
 template <>
 struct reply_of<spec::queue::declare> {
     using type = owned<spec::queue::declare_ok>;
-    static type read(const proto::event::reply& reply, kept_names& names);
+    static type read(const proto::event::reply& reply, records& shared);
 };
 
 template <>
 struct reply_of<spec::basic::get> {
     using type = got;
-    static type read(const proto::event::reply& reply, kept_names&);
+    static type read(const proto::event::reply& reply, records& shared);
 };
 
 /// A request through any core that takes encoded methods. Completes with (error, reply).
@@ -50,9 +48,9 @@ auto request(const std::shared_ptr<Core>& core, const Method& method, Token&& to
         [encoded = proto::encode_method(method)](Core& self, operation_id operation,
                                                  auto done) mutable {
             self.request(std::move(encoded), operation,
-                         [done = std::move(done), &names = self.queue().records().names](
+                         [done = std::move(done), &shared = self.queue().records()](
                              const failure& what, const proto::event::reply* answer) mutable {
-                             done(what, what ? result{} : reply_of<Method>::read(*answer, names));
+                             done(what, what ? result{} : reply_of<Method>::read(*answer, shared));
                          });
         });
 }
@@ -94,7 +92,8 @@ class channel {
     template <class Body = std::string_view>
     asio::awaitable<void> publish(const spec::basic::publish& method,
                                   const spec::basic::properties& properties, Body&& body) const {
-        return publish_owned({method, properties, detail::offered_body{std::forward<Body>(body)}});
+        return publish_owned({method, properties, detail::offered_body{std::forward<Body>(body)},
+                              handle_.core()->queue().records().bodies});
     }
     template <class Body = std::string_view, class Token = asio::use_awaitable_t<>>
     auto publish(const spec::basic::publish& method, const spec::basic::properties& properties,
@@ -150,7 +149,8 @@ auto channel::publish(const spec::basic::publish& method, const spec::basic::pro
                              .code);
                 });
     }
-    return publish_owned({method, properties, detail::offered_body{std::forward<Body>(body)}},
+    return publish_owned({method, properties, detail::offered_body{std::forward<Body>(body)},
+                          handle_.core()->queue().records().bodies},
                          std::forward<Token>(token));
 }
 

@@ -78,6 +78,10 @@ class connect_options {
     /// A consumer's consecutive acknowledgements that leave in the same write become one frame with
     /// `multiple`, which costs the broker less. No acknowledgement is delayed for that.
     bool merge_acks = true;
+
+    /// The memory of bodies of 16 KiB and more is kept for later ones, up to this many bytes. What
+    /// stays unused for two seconds is freed. With 0, and under AddressSanitizer, none is kept.
+    std::size_t spare_bytes_max = std::size_t{64} << 20U;
 };
 
 } // namespace taskwire

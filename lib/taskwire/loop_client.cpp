@@ -12,11 +12,11 @@ using detail::dispatch_queue;
 
 detail::loop_reply copy_reply(method_id request, const proto::event::reply& reply,
                               const detail::client_core& client) {
-    auto& names = client.queue().records().names;
+    auto& shared = client.queue().records();
     if (request == spec::queue::declare::id)
-        return {.queue = detail::reply_of<spec::queue::declare>::read(reply, names)};
+        return {.queue = detail::reply_of<spec::queue::declare>::read(reply, shared)};
     if (request == spec::basic::get::id)
-        return {.message = detail::reply_of<spec::basic::get>::read(reply, names)};
+        return {.message = detail::reply_of<spec::basic::get>::read(reply, shared)};
     return {.arguments = std::string{reply.arguments}};
 }
 

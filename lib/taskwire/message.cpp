@@ -32,23 +32,42 @@ bool has_properties(const proto::content& message) {
     return message.properties != spec::basic::properties{};
 }
 
+/// Null if the body is small enough to share the block of the names and properties.
+std::unique_ptr<detail::pooled_body> separate_body(const proto::content& message,
+                                                   const detail::body_pool& pool) {
+    const auto size = message.body.size();
+    if (auto* const memory = message.body_memory;
+        memory != nullptr && memory->size() == size && proto::block_pool::suits(*memory, size))
+        return pool.adopt(std::move(*memory));
+    return size < proto::block_pool::block_size_min ? nullptr : pool.copy(message.body);
+}
+
 } // namespace
 
 delivery::delivery(proto::channel_id channel, const spec::basic::deliver& method,
                    const proto::content& message)
-    : redelivered_(method.redelivered), delivery_tag_(method.delivery_tag), channel_(channel) {
-    keep(method.consumer_tag, method.exchange, method.routing_key, message);
-}
+    : delivery(channel, method, message, {}) {}
 
 delivery::delivery(proto::channel_id channel, const spec::basic::get_ok& method,
                    const proto::content& message)
+    : delivery(channel, method, message, {}) {}
+
+delivery::delivery(proto::channel_id channel, const spec::basic::deliver& method,
+                   const proto::content& message, const detail::body_pool& pool)
     : redelivered_(method.redelivered), delivery_tag_(method.delivery_tag), channel_(channel) {
-    keep({}, method.exchange, method.routing_key, message);
+    keep(method.consumer_tag, method.exchange, method.routing_key, message, pool);
+}
+
+delivery::delivery(proto::channel_id channel, const spec::basic::get_ok& method,
+                   const proto::content& message, const detail::body_pool& pool)
+    : redelivered_(method.redelivered), delivery_tag_(method.delivery_tag), channel_(channel) {
+    keep({}, method.exchange, method.routing_key, message, pool);
 }
 
 /// The names are short strings of the protocol, so their sizes fit an octet.
 void delivery::keep(std::string_view consumer_tag, std::string_view exchange,
-                    std::string_view routing_key, const proto::content& message) {
+                    std::string_view routing_key, const proto::content& message,
+                    const detail::body_pool& pool) {
     // A received list has at least its flags, so only a program's own content gets here.
     if (message.property_list.empty() && has_properties(message)) [[unlikely]]
         return encode_and_keep(consumer_tag, exchange, routing_key, message);
@@ -58,13 +77,9 @@ void delivery::keep(std::string_view consumer_tag, std::string_view exchange,
     property_list_size_ = static_cast<std::uint32_t>(message.property_list.size());
     headers_fault_ = message.headers_fault;
     body_size_ = message.body.size();
-    auto body = message.body;
-    auto* const memory = message.body_memory;
-    if (memory != nullptr && memory->size() == body.size() && body.size() > body_copied_max &&
-        memory->capacity() / 2 < body.size()) {
-        body_ = memory->release();
-        body = {};
-    }
+    if (body_size_ > body_copied_max)
+        body_ = separate_body(message, pool);
+    const auto body = body_ ? std::string_view{} : message.body;
     bytes_ =
         std::make_unique_for_overwrite<char[]>(properties_at() + property_list_size_ + body.size());
     char* to = bytes_.get();
@@ -76,7 +91,7 @@ void delivery::keep(std::string_view consumer_tag, std::string_view exchange,
     append(routing_key);
     append(message.property_list);
     address_ = bytes_.get();
-    body_address_ = body_ ? body_.get() : to;
+    body_address_ = body_ ? body_->block().data() : to;
     append(body);
 }
 
@@ -89,7 +104,7 @@ void delivery::encode_and_keep(std::string_view consumer_tag, std::string_view e
     wire::encode_properties(list.data(), message.properties);
     proto::content encoded = message;
     encoded.property_list = list;
-    keep(consumer_tag, exchange, routing_key, encoded);
+    keep(consumer_tag, exchange, routing_key, encoded, {});
 }
 
 delivery delivery::clone() const {

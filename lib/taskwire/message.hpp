@@ -7,6 +7,7 @@
 #include <string_view>
 #include <system_error>
 
+#include <taskwire/detail/async/body_pool.hpp>
 #include <taskwire/lifetime.hpp>
 #include <taskwire/proto/event.hpp>
 #include <taskwire/spec.gen.hpp>
@@ -15,6 +16,8 @@ namespace taskwire {
 namespace detail {
 class consumer_core;
 struct delivery_attempt;
+template <class Method>
+struct reply_of;
 } // namespace detail
 
 /// The values of the property `delivery_mode`.
@@ -31,7 +34,7 @@ struct delivery_id {
 };
 
 /// A message from a consumer or from basic.get. It owns its bytes, in one block, or in two when the
-/// body came in memory of its own.
+/// body is large.
 ///
 /// *Lifetimes*: its views live as long as it does, also when it is moved. A moved-from delivery
 /// still shows the same bytes for as long as their new owner lives, so one call can take both its
@@ -94,9 +97,16 @@ class TASKWIRE_OWNER delivery {
   private:
     friend detail::consumer_core;
     friend detail::delivery_attempt;
+    friend detail::reply_of<spec::basic::get>;
+
+    delivery(proto::channel_id channel, const spec::basic::deliver& method,
+             const proto::content& message, const detail::body_pool& pool);
+    delivery(proto::channel_id channel, const spec::basic::get_ok& method,
+             const proto::content& message, const detail::body_pool& pool);
 
     void keep(std::string_view consumer_tag, std::string_view exchange,
-              std::string_view routing_key, const proto::content& message);
+              std::string_view routing_key, const proto::content& message,
+              const detail::body_pool& pool);
     void encode_and_keep(std::string_view consumer_tag, std::string_view exchange,
                          std::string_view routing_key, const proto::content& message);
 
@@ -108,7 +118,7 @@ class TASKWIRE_OWNER delivery {
     std::string_view part(std::size_t at, std::size_t size) const { return {address_ + at, size}; }
 
     std::unique_ptr<char[]> bytes_; ///< consumer tag, exchange, routing key, properties, body
-    std::unique_ptr<char[]> body_;  ///< the body, unless it is in `bytes_`
+    std::unique_ptr<detail::pooled_body> body_; ///< the body, unless it is in `bytes_`
     const char* address_ = nullptr; ///< of `bytes_`; a move leaves it, and the next, in place
     const char* body_address_ = nullptr;
     std::size_t body_size_ = 0;

@@ -40,7 +40,8 @@ class publisher : public detail::settling<publisher> {
     asio::awaitable<publish_outcome> publish(const spec::basic::publish& method,
                                              const spec::basic::properties& properties,
                                              Body&& body) const {
-        return publish_owned({method, properties, detail::offered_body{std::forward<Body>(body)}});
+        return publish_owned({method, properties, detail::offered_body{std::forward<Body>(body)},
+                              handle_.core()->queue().records().bodies});
     }
     template <class Body = std::string_view, class Token = asio::use_awaitable_t<>>
     auto publish(const spec::basic::publish& method, const spec::basic::properties& properties,
@@ -142,7 +143,8 @@ auto publisher::publish(const spec::basic::publish& method,
                                  operation, std::move(done));
                 });
     }
-    return publish_owned({method, properties, detail::offered_body{std::forward<Body>(body)}},
+    return publish_owned({method, properties, detail::offered_body{std::forward<Body>(body)},
+                          handle_.core()->queue().records().bodies},
                          std::forward<Token>(token));
 }
 

@@ -41,7 +41,8 @@ class rpc_client {
     auto call_within(std::chrono::milliseconds longest, const spec::basic::publish& method,
                      const spec::basic::properties& properties, Body&& body,
                      Token&& token = {}) const {
-        return call_owned({method, properties, detail::offered_body{std::forward<Body>(body)}},
+        return call_owned({method, properties, detail::offered_body{std::forward<Body>(body)},
+                           handle_.core()->queue().records().bodies},
                           longest, std::forward<Token>(token));
     }
 

@@ -10,7 +10,7 @@ namespace taskwire::proto {
 namespace {
 /// Bytes of memory that an idle buffer keeps for its next use.
 constexpr std::size_t kept_size_max = std::size_t{1} << 20U;
-/// Bytes of blocks that a queue keeps for later copies: as much as a fast socket has in flight.
+/// Bytes of a queue's own pool: as much as a fast socket has in flight.
 constexpr std::size_t spare_size_max = std::size_t{4} << 20U;
 
 bool lies_in(std::string_view whole, std::string_view piece) {
@@ -18,42 +18,6 @@ bool lies_in(std::string_view whole, std::string_view piece) {
     return !before(piece.data(), whole.data()) && before(piece.data(), whole.data() + whole.size());
 }
 } // namespace
-
-void byte_buffer::grow(std::size_t size) {
-    move_to(std::max({size_ + size, capacity_ * 2, std::size_t{4096}}));
-}
-
-void byte_buffer::reserve(std::size_t capacity) {
-    if (capacity > capacity_)
-        move_to(capacity);
-}
-
-void byte_buffer::move_to(std::size_t capacity) {
-    auto bytes = std::make_unique_for_overwrite<char[]>(capacity);
-    if (size_ != 0)
-        std::memcpy(bytes.get(), bytes_.get(), size_);
-    bytes_ = std::move(bytes);
-    capacity_ = capacity;
-}
-
-std::unique_ptr<char[]> byte_buffer::release() {
-    size_ = capacity_ = 0;
-    return std::move(bytes_);
-}
-
-void byte_buffer::append(std::string_view bytes) {
-    if (bytes.empty())
-        return;
-    std::memcpy(prepare(bytes.size()), bytes.data(), bytes.size());
-    commit(bytes.size());
-}
-
-void byte_buffer::shrink_above(std::size_t bytes) {
-    if (size_ == 0 && capacity_ > bytes) {
-        bytes_.reset();
-        capacity_ = 0;
-    }
-}
 
 input_buffer::input_buffer(const input_buffer& other) : initial_size_(other.initial_size_) {
     bytes_.reserve(other.bytes_.capacity());
@@ -75,8 +39,12 @@ std::string_view output_queue::adopt(std::string body) {
     return collecting_.bodies.emplace_back(std::move(body));
 }
 
+std::string_view output_queue::adopt_block(byte_buffer body) {
+    return collecting_.copies.emplace_back(std::move(body)).view();
+}
+
 std::string_view output_queue::copy(std::string_view body) {
-    auto& block = collecting_.copies.emplace_back(take_block(body.size()));
+    auto& block = collecting_.copies.emplace_back(pool().take(body.size()));
     block.append(body);
     return block.view();
 }
@@ -84,7 +52,7 @@ std::string_view output_queue::copy(std::string_view body) {
 /// The block for a copy is taken now, so that the end of the loan cannot fail.
 std::string_view output_queue::lend(std::string_view body) {
     assert(!has_loan() && !body.empty());
-    collecting_.copies.push_back(take_block(body.size()));
+    collecting_.copies.push_back(pool().take(body.size()));
     return lent_ = body;
 }
 
@@ -121,18 +89,12 @@ void output_queue::copy_lent() noexcept {
     });
 }
 
-/// An empty block with room for `size` bytes.
-byte_buffer output_queue::take_block(std::size_t size) {
-    byte_buffer block;
-    if (!spare_.empty()) {
-        assert(spare_size_ >= spare_.back().capacity());
-        spare_size_ -= spare_.back().capacity();
-        if (spare_.back().capacity() >= size)
-            block = std::move(spare_.back());
-        spare_.pop_back(); // a block that is too small is freed
-    }
-    block.reserve(size);
-    return block;
+block_pool& output_queue::pool() {
+    if (shared_pool_ != nullptr)
+        return *shared_pool_;
+    if (!own_pool_)
+        own_pool_ = std::make_unique<block_pool>(spare_size_max);
+    return *own_pool_;
 }
 
 void output_queue::splice(std::string_view piece) {
@@ -202,13 +164,9 @@ void output_queue::clear(half& which) {
         return;
     which.splices.clear();
     which.bodies.clear();
-    for (auto& block : which.copies) {
-        if (abandoned_ || block.capacity() > spare_size_max - spare_size_)
-            continue;
-        block.clear();
-        spare_size_ += block.capacity();
-        spare_.push_back(std::move(block));
-    }
+    if (!abandoned_)
+        for (auto& block : which.copies)
+            pool().give_back(std::move(block));
     which.copies.clear();
     which.spliced_size = 0;
 }

@@ -9,59 +9,9 @@
 #include <utility>
 #include <vector>
 
+#include <taskwire/proto/block_pool.hpp>
+
 namespace taskwire::proto {
-
-/// Memory that grows at its end. New bytes are uninitialised.
-class byte_buffer {
-  public:
-    byte_buffer() = default;
-    /// `other` is empty afterwards and can be used.
-    byte_buffer(byte_buffer&& other) noexcept { swap(other); }
-    byte_buffer& operator=(byte_buffer&& other) noexcept {
-        byte_buffer taken{std::move(other)};
-        swap(taken);
-        return *this;
-    }
-
-    /// Room for `size` bytes at the end; the pointer lives until the next call.
-    char* prepare(std::size_t size) {
-        if (capacity_ - size_ < size)
-            grow(size);
-        return bytes_.get() + size_;
-    }
-    void commit(std::size_t size) {
-        assert(size <= capacity_ - size_);
-        size_ += size;
-    }
-    void append(std::string_view bytes);
-    void swap(byte_buffer& other) noexcept {
-        std::swap(bytes_, other.bytes_);
-        std::swap(size_, other.size_);
-        std::swap(capacity_, other.capacity_);
-    }
-    /// Grows the memory to exactly `capacity` bytes, unless it is that large already.
-    void reserve(std::size_t capacity);
-    /// Hands the memory over; the buffer is empty afterwards.
-    std::unique_ptr<char[]> release();
-
-    const char* data() const { return bytes_.get(); }
-    char* data() { return bytes_.get(); }
-    std::size_t size() const { return size_; }
-    std::size_t capacity() const { return capacity_; }
-    bool empty() const { return size_ == 0; }
-    std::string_view view() const { return {bytes_.get(), size_}; }
-    void clear() { size_ = 0; }
-    /// Frees the memory if the buffer is empty and has more than `bytes` of it.
-    void shrink_above(std::size_t bytes);
-
-  private:
-    void grow(std::size_t size);
-    void move_to(std::size_t capacity);
-
-    std::unique_ptr<char[]> bytes_;
-    std::size_t size_ = 0;
-    std::size_t capacity_ = 0;
-};
 
 /// Received bytes that were not consumed yet.
 ///
@@ -101,12 +51,15 @@ class input_buffer {
 /// All that is queued during a write goes out with the next one. Small pieces are copied into one
 /// run of bytes. Bodies of `gather_size_min` bytes and more that are handed over are not copied:
 /// the write gathers them. Of a lent body only what the socket did not take at once is copied.
-/// Blocks for copies of bodies are used again, since new memory costs more than the copy.
+/// The blocks for copies of bodies come from a `block_pool`.
 /// *Lifetimes*: what `front()` returned lives until all of it was `sent`, except the pieces of a
 /// lent body, which `keep_lent` replaces.
 class output_queue {
   public:
-    static constexpr std::size_t gather_size_min = std::size_t{16} * 1024;
+    static constexpr std::size_t gather_size_min = block_pool::block_size_min;
+
+    /// The pool must outlive the queue. Without this call, the queue has a small one of its own.
+    void use_pool(block_pool& pool) { shared_pool_ = &pool; }
 
     /// Room for `size` bytes at the end; `commit` what was used.
     char* prepare(std::size_t size) { return collecting_.bytes.prepare(size); }
@@ -129,6 +82,8 @@ class output_queue {
     static bool is_large(std::size_t size) { return size >= gather_size_min; }
     /// Keeps a body alive until the bytes queued since have been written.
     std::string_view adopt(std::string body);
+    /// The same for a block, which then goes to the pool.
+    std::string_view adopt_block(byte_buffer body);
     /// Copies a body, and keeps the copy as long.
     std::string_view copy(std::string_view body);
     /// Uses a body in the caller's memory until `keep_lent`. Nothing else may be queued behind it.
@@ -174,15 +129,15 @@ class output_queue {
     template <class Use>
     half& visit_lent(std::string_view lent, Use&& use);
     void copy_lent() noexcept;
-    byte_buffer take_block(std::size_t size);
+    block_pool& pool();
     void clear(half& which);
     void lay_out();
 
     half collecting_;
     half writing_;
     std::string_view lent_;
-    std::vector<byte_buffer> spare_;       ///< blocks for the next copies
-    std::size_t spare_size_ = 0;           ///< bytes of them
+    block_pool* shared_pool_ = nullptr;
+    std::unique_ptr<block_pool> own_pool_;
     std::vector<std::string_view> pieces_; ///< of writing_, without what was sent
     std::size_t first_piece_ = 0;
     std::size_t unsent_ = 0;      ///< bytes of both halves

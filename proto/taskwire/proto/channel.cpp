@@ -102,6 +102,12 @@ std::size_t assembly::room_for(std::size_t size) const {
     return size <= body_owned_.capacity() ? size : std::min(body_size_, ahead);
 }
 
+void assembly::take_spare_block(block_pool& pool) {
+    assert(header_seen_ && body_owned_.empty());
+    if (body_size_ >= block_pool::block_size_min && !block_pool::suits(body_owned_, body_size_))
+        pool.give_back(std::exchange(body_owned_, pool.take_spare(body_size_)));
+}
+
 void assembly::add_lent_body(byte_buffer body, std::size_t payload_size) {
     assert(admits_body(payload_size) && body_owned_.empty());
     body_owned_ = std::move(body);

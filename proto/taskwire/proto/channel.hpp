@@ -53,6 +53,10 @@ class assembly {
     /// Bytes of memory for a body of which `size` bytes have come: never more than the whole body
     /// needs, and at most twice `size` or, below a mebibyte, 64 times.
     std::size_t room_for(std::size_t size) const;
+    /// After the header: takes a spare block for the whole body, if the pool has one.
+    void take_spare_block(block_pool& pool);
+    /// True if the whole body fits into the memory that it has already.
+    bool has_room() const { return body_size_ <= body_owned_.capacity(); }
     /// Lends the body's memory, with the part of the body that has come.
     byte_buffer lend_body() { return std::exchange(body_owned_, {}); }
     /// Takes the memory back, with one more frame's payload in it.

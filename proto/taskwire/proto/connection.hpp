@@ -79,6 +79,12 @@ struct open_channel_result {
 class connection {
   public:
     connection(connection_options options, time_point now);
+    /// Large bodies take their memory from this pool, which must outlive the machine. An owner that
+    /// takes a received body's memory (`content::body_memory`) should give it back there.
+    void use_pool(block_pool& pool) {
+        pool_ = &pool;
+        output_.use_pool(pool);
+    }
 
     // in
     /// The place for the next read. During a large body this is the body's own memory, and `inputs`
@@ -113,6 +119,9 @@ class connection {
     /// A large body is not copied but kept until it was written.
     [[nodiscard]] publish_result publish(channel_id where, const message_head& head,
                                          std::string&& body);
+    /// The same for a block, which then goes to the pool.
+    [[nodiscard]] publish_result publish(channel_id where, const message_head& head,
+                                         byte_buffer&& body);
     template <class Body>
     [[nodiscard]] publish_result publish(channel_id where, const spec::basic::publish& method,
                                          const spec::basic::properties& properties, Body&& body) {
@@ -353,6 +362,7 @@ class connection {
     terms terms_;
     deadlines deadlines_;
 
+    block_pool* pool_ = nullptr;
     input_buffer input_;
     bulk_frame bulk_;
     std::array<std::span<char>, 2> inputs_;

@@ -240,6 +240,11 @@ publish_result connection::publish(channel_id where, const message_head& head, s
     return publish_body(where, head, body, [&] { return output_.adopt(std::move(body)); });
 }
 
+publish_result connection::publish(channel_id where, const message_head& head, byte_buffer&& body) {
+    return publish_body(where, head, body.view(),
+                        [&] { return output_.adopt_block(std::move(body)); });
+}
+
 /// Method, header and bodies go out as one run: nothing else of the channel may come in between. A
 /// large body is the caller's to write.
 std::error_code connection::write_message(std::uint16_t where, const message_head& head,

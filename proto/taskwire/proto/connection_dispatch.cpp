@@ -234,6 +234,8 @@ void connection::on_content_frame(const frame& in) {
     }
     if (where->incoming.complete())
         on_content(*where);
+    else if (in.type == frame_type::header && pool_ != nullptr)
+        where->incoming.take_spare_block(*pool_);
 }
 
 void connection::on_content(channel& where) {

@@ -53,9 +53,11 @@ bool connection::begin_bulk() {
     const auto number = wire::load<std::uint16_t>(unread.data() + 1);
     auto* where = channels_.at(number);
     if (payload_size < payload_size_min || where == nullptr || !where->accepts_commands() ||
-        !where->incoming.admits_body(payload_size) ||
+        !where->incoming.admits_body(payload_size))
+        return false;
+    if (!where->incoming.has_room() &&
         where->incoming.body_size() + unread.size() < payload_size_min + frame_head_size)
-        return false; // the last condition: an announced size alone gets no memory
+        return false; // an announced size alone gets no memory
     input_.consume(frame_head_size);
     bulk_.begin(where->id, where->incoming.lend_body(), payload_size);
     return true;

@@ -10,6 +10,7 @@
 
 #include <taskwire/connect_options.hpp>
 #include <taskwire/counters.hpp>
+#include <taskwire/detail/async/body_pool.hpp>
 #include <taskwire/log.hpp>
 
 namespace taskwire::detail {
@@ -42,15 +43,17 @@ struct connection_status {
 
 /// What outlasts the sessions of a client, and is written by all cores on them.
 ///
-/// *Thread safety*: only on the strand, except for `status`.
+/// *Thread safety*: only on the strand, except for `status` and `bodies`.
 struct records {
     void configure(const connect_options& options) {
         names.set_count(options.queue_names_kept);
+        bodies = body_pool{options.spare_bytes_max};
         on_log = options.on_log;
     }
 
     counters counted; ///< but for those "at present", which the session knows
     kept_names names;
+    body_pool bodies;
     std::set<std::string> warned_queues; ///< in which a close has cost unseen messages an attempt
     log_callback on_log;
     std::string who; ///< the present connection, for the log

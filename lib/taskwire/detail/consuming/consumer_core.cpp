@@ -131,7 +131,7 @@ void consumer_core::on_delivery(const proto::event::delivery& arrived) {
     life_.shorten_pause();
     if (demand_ > 0 && --demand_ == 0) [[unlikely]]
         pause_when_full();
-    delivery message{arrived.channel, arrived.method, *arrived.message};
+    delivery message{arrived.channel, arrived.method, *arrived.message, queue_->records().bodies};
     message.received_at_ = channel_->owner().last_traffic_at();
     if (position_.is_possible())
         position_.delivered(message.delivery_tag(), message.stream_offset());

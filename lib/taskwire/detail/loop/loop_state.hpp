@@ -93,7 +93,8 @@ struct loop_client::state {
     void publish(std::uint64_t number, const spec::basic::publish& method,
                  const spec::basic::properties& properties, body_view body,
                  callback<publish_outcome> on_outcome) {
-        detail::outgoing message{method, properties, detail::offered_body{body}};
+        detail::outgoing message{method, properties, detail::offered_body{body},
+                                 core.client().queue().records().bodies};
         const auto key = loop.keep(on_outcome ? std::move(on_outcome) : outcome_reporter(method));
         const auto done = [this, key](publish_outcome&& outcome) {
             if (outcome.confirmed())

@@ -99,7 +99,7 @@ void publisher_core::publish(const spec::basic::publish& method,
     if (sends_once() && admits(body.size()))
         send_once({method, properties}, method.immediate, body, operation, std::move(done));
     else
-        publish({method, properties, body}, operation, std::move(done));
+        publish({method, properties, body, queue_->records().bodies}, operation, std::move(done));
 }
 
 void publisher_core::publish(outgoing message, operation_id operation, outcome_callback done) {

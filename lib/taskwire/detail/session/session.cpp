@@ -22,7 +22,10 @@ proto::connection session::new_machine() const {
     static std::atomic<std::uint64_t> connections{0};
     auto options = options_.protocol;
     options.epoch_first = first_epoch_of(++connections);
-    return {std::move(options), now()};
+    proto::connection machine{std::move(options), now()};
+    if (auto* const blocks = bodies().blocks())
+        machine.use_pool(*blocks);
+    return machine;
 }
 
 session::session(std::shared_ptr<completion_queue> queue, connect_options options,
@@ -186,7 +189,7 @@ void session::on_written(std::error_code fault, std::size_t size) {
 /// the timer may be the last of the loops, and waits even without a deadline.
 void session::arm_timer() {
     const auto latest = input_holders_ != 0 ? never - duration{1} : never;
-    const auto deadline = std::min(machine_.deadline(), latest);
+    const auto deadline = std::min({machine_.deadline(), bodies().schedule_trim(), latest});
     if (deadline == never || armed_for_ <= deadline)
         return;
     armed_for_ = deadline;
@@ -203,8 +206,10 @@ void session::on_timer() {
     armed_for_ = never;
     if (state_ == state::draining)
         return finish(); // the last bytes were not written in time
-    if (const auto instant = now(); instant >= machine_.deadline())
+    const auto instant = now();
+    if (instant >= machine_.deadline())
         machine_.on_deadline(instant);
+    bodies().trim(instant);
     turn();
 }
 
@@ -218,6 +223,7 @@ void session::finish() {
     renewal_timer_.cancel();
     stop_connecting();
     stream_.close();
+    bodies().clear();
     write_waiters_.complete_all({});
     complete_later(close_waiters_, {{}, reason_});
 }
@@ -272,9 +278,13 @@ proto::publish_result session::publish_large(proto::channel_id where,
                                              const proto::message_head& head,
                                              const offered_body& body) {
     std::optional<proto::lent_body> lent; // until the socket has taken what it takes at once
-    const auto result = body.is_given()
-                            ? machine_.publish(where, head, body.take())
-                            : machine_.publish(where, head, lent.emplace(machine_, body.bytes()));
+    proto::publish_result result;
+    if (auto* const text = body.given_string())
+        result = machine_.publish(where, head, std::move(*text));
+    else if (auto* const block = body.given_block())
+        result = machine_.publish(where, head, std::move(*block));
+    else
+        result = machine_.publish(where, head, lent.emplace(machine_, body.bytes()));
     counted().published += result.error ? 0U : 1U;
     write_early();
     return result;

@@ -192,6 +192,7 @@ class session final : public connection_core, public std::enable_shared_from_thi
     /// The pointer that handlers of its loops hold.
     std::shared_ptr<session> running() { return loops_.hold(*this); }
     counters& counted() const { return queue().records().counted; }
+    body_pool& bodies() const { return queue().records().bodies; }
     void abandon();
     void read();
     void read_in_reactor();
