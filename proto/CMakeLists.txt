@@ -12,6 +12,7 @@ add_library(taskwire_proto STATIC
     taskwire/proto/channel.cpp
     taskwire/proto/channel_table.cpp
     taskwire/proto/connection.cpp
+    taskwire/proto/connection_acks.cpp
     taskwire/proto/connection_closing.cpp
     taskwire/proto/connection_commands.cpp
     taskwire/proto/connection_dispatch.cpp

@@ -86,6 +86,11 @@ struct consumer_options {
     /// a client. Not for streams or `no_ack`.
     bool on_demand = false;
     taskwire::on_close on_close = taskwire::on_close::automatic;
+    /// An acknowledgement waits up to this long for others, so that one frame covers them all. They
+    /// are sent earlier once they make up half of the prefetch, or 128 without a prefetch limit,
+    /// and before any other frame of the channel. A crash or a lost connection repeats their
+    /// messages. It has no effect without `connect_options::merge_acks`.
+    std::chrono::milliseconds ack_delay{0};
 };
 
 } // namespace taskwire

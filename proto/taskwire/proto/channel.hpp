@@ -12,6 +12,7 @@
 #include <taskwire/enum_name.hpp>
 #include <taskwire/frame.hpp>
 #include <taskwire/proto/commit_wait.hpp>
+#include <taskwire/proto/delayed_acks.hpp>
 #include <taskwire/proto/event.hpp>
 #include <taskwire/proto/ledger.hpp>
 #include <taskwire/proto/legality.hpp>
@@ -123,6 +124,7 @@ class channel {
     unconfirmed_publishes unconfirmed;
     ledger unacknowledged;
     pending_settlements pending;
+    delayed_acks delayed;
     std::string held_settlements; ///< as frames: see must_hold_settlements
     /// When its last settlement or basic.consume was written; `never` while one waits for that.
     time_point active_at = time_point::min();
@@ -154,6 +156,10 @@ class channel {
     bool must_hold_settlements() const {
         return requests.size() > 1 && mode != channel_mode::transaction && has_unsent_cancel();
     }
+
+    /// A queued request would overtake a delayed acknowledgement, and in a transaction none is
+    /// merged.
+    bool may_delay_acks() const { return requests.empty() && mode != channel_mode::transaction; }
 
     /// Keeps track of a tag that came with a delivery.
     void note_delivery(std::string_view consumer_tag, std::uint64_t delivery_tag);

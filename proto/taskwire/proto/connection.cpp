@@ -243,6 +243,8 @@ time_point connection::deadline() const {
     auto first = deadlines_.next(state_);
     for (const auto& [number, wait] : commit_waits_)
         first = std::min(first, wait.deadline());
+    if (!ack_deadlines_.empty())
+        first = std::min(first, ack_deadlines_.begin()->first);
     return first;
 }
 
@@ -268,6 +270,7 @@ void connection::on_deadline(time_point now) {
             reason_ = close_timeout_reason(spec::connection::close::name, acknowledged_at_);
         return hang_up(std::exchange(reason_, {}));
     case connection_state::open:
+        release_acks_due_by(now);
         expire_requests();
         expire_closing_channels();
         break;
@@ -375,6 +378,7 @@ void connection::kill_channel(channel& which, close_reason why) {
     if (!which.reason.code) // a channel that closes for a reason of its own keeps it
         which.reason = std::move(why);
     assert(which.state != channel_state::dying && which.state != channel_state::free);
+    drop_delayed_acks(which);
     which.state = channel_state::dying;
     dying_.push_back(which.id);
 }

@@ -3,6 +3,7 @@
 #include <array>
 #include <cassert>
 #include <map>
+#include <set>
 #include <span>
 #include <string>
 #include <string_view>
@@ -110,6 +111,10 @@ class connection {
     /// Like `send` of a basic.ack, but consecutive calls for a consumer's oldest deliveries share
     /// one frame with `multiple`, until `output` hands it out or any other frame is queued.
     [[nodiscard]] std::error_code ack_merged(channel_id where, std::uint64_t delivery_tag);
+    /// Like `ack_merged`, but it waits up to `delay` for others: see `delayed_acks`. The delivery
+    /// counts as settled at once. Any other frame of the channel, and a close, ends the wait.
+    [[nodiscard]] std::error_code ack_delayed(channel_id where, std::uint64_t delivery_tag,
+                                              std::chrono::milliseconds delay, time_point now);
     /// The body is copied.
     [[nodiscard]] publish_result publish(channel_id where, const message_head& head,
                                          std::string_view body);
@@ -165,7 +170,8 @@ class connection {
     }
     void sent(std::size_t size, time_point now);
     /// When to call `on_deadline` at the latest; `never` when closed, when open without
-    /// heartbeats and without a reply due, or when the timeout that applies has no limit.
+    /// heartbeats and without a reply or a delayed acknowledgement due, or when the timeout that
+    /// applies has no limit.
     time_point deadline() const;
 
     // ask
@@ -264,6 +270,18 @@ class connection {
     void kill_channel(channel& which, close_reason why);
     void remove(channel& which);
 
+    // connection_acks.cpp: acknowledgements that share a frame
+    void mark_ack(ack_source source);
+    bool extend_marked_ack(ack_source source, std::uint64_t delivery_tag);
+    /// Must precede any other frame of the channel.
+    void release_delayed_acks(channel& target) {
+        if (!target.delayed.empty()) [[unlikely]]
+            write_delayed_acks(target);
+    }
+    void write_delayed_acks(channel& target);
+    void drop_delayed_acks(channel& target);
+    void release_acks_due_by(time_point deadline);
+
     // connection_closing.cpp: our own closes
     void cancel_consumers(channel& where);
     void flush_settlements(channel& where);
@@ -342,7 +360,7 @@ class connection {
     template <class Keep>
     publish_result publish_body(channel_id where, const message_head& head, std::string_view body,
                                 Keep&& keep);
-    [[nodiscard]] std::error_code write_message(std::uint16_t channel, const message_head& head,
+    [[nodiscard]] std::error_code write_message(channel& target, const message_head& head,
                                                 std::string_view body);
     void copy_body(std::uint16_t channel, std::string_view rest);
     void splice_body(std::uint16_t channel, std::string_view rest);
@@ -388,6 +406,8 @@ class connection {
     std::vector<channel_id> active_channels_; ///< their `active_at` is set when all is written
     settlement settling_;
     ack_source marked_ack_; ///< of the basic.ack that ends at the output's mark
+    /// The deadline and the number of each channel that has `delayed_acks`.
+    std::set<std::pair<time_point, std::uint16_t>> ack_deadlines_;
 };
 
 inline lent_body::~lent_body() {
@@ -459,6 +479,7 @@ std::error_code connection::settle(channel& where, const Method& method, bool mu
 
 template <class Method>
 void connection::write_settlement(channel& where, const Method& method) {
+    release_delayed_acks(where);
     where.count_settlement();
     note_activity(where);
     if (!is_requeue(method) && where.mode != channel_mode::transaction)

@@ -25,8 +25,10 @@ void connection::set_close_barrier(channel_id where, close_barrier barrier) {
 }
 
 void connection::expect_crossing_deliveries(channel_id where) {
-    if (auto* target = find_usable(where))
+    if (auto* target = find_usable(where)) {
+        release_delayed_acks(*target);
         target->pending.on_crossing_cancel(target->used_prefetch());
+    }
 }
 
 bool connection::needs_commit_wait(channel_id where, time_point now) const {
@@ -44,6 +46,7 @@ void connection::requeue_unseen(channel_id where, std::uint64_t last_seen_tag, b
     if (target == nullptr || !target->is_quorum_possible ||
         target->mode == channel_mode::transaction || target->awaits(spec::basic::consume::id))
         return;
+    release_delayed_acks(*target);
     if (target->newest_consumer() && !may_cancel && !target->must_cancel_at_close())
         return;
     const bool is_active = now < target->quiet_at(now);
@@ -179,6 +182,7 @@ void connection::close(time_point now) {
     case connection_state::closed:
         return;
     case connection_state::open:
+        release_acks_due_by(never);
         channels_.for_each([this](const channel& each) {
             acknowledged_at_ = std::max(acknowledged_at_, each.acknowledged_at);
         });

@@ -71,6 +71,7 @@ request_id connection::request(channel_id where, encoded_method method, time_poi
         fail(where, request, fault, std::move(method.fault_text));
         return request;
     }
+    release_delayed_acks(*target);
     target->requests.push_back({request, method.id, std::move(method.arguments), false});
     deadlines_.expect_reply(where, request, saturating_cast(options_.request_timeout));
     send_next_request(*target);
@@ -130,33 +131,6 @@ void connection::write_method(std::uint16_t where, method_id id, std::string_vie
     output_.commit(size + frame_overhead);
 }
 
-/// `multiple` covers every lower tag that the broker still has. The ledger has the same tags,
-/// unless settlements are held back or may be rolled back. The broker splits a frame by consumer
-/// and by get, so only those of one consumer are merged, and count as one pending settlement.
-/// *Source*: RabbitMQ, rabbit_channel.erl, collect_acks and settle_acks.
-std::error_code connection::ack_merged(channel_id where, std::uint64_t delivery_tag) {
-    channel* const target = find_usable(where);
-    if (target == nullptr)
-        return errc::stale_delivery;
-    const ack_source source{where.number, target->unacknowledged.consumer_if_oldest(delivery_tag)};
-    const bool is_mergeable = source.consumer != 0 && !target->must_hold_settlements() &&
-                              target->mode != channel_mode::transaction;
-    char* const ack_end = output_.marked_end();
-    if (is_mergeable && ack_end != nullptr && source == marked_ack_) {
-        const spec::basic::ack merged{.delivery_tag = delivery_tag, .multiple = true};
-        const auto size = wire::measure(merged).size;
-        put_method(ack_end - size - method_frame_overhead, where.number, merged, size);
-        target->unacknowledged.settle(delivery_tag);
-        return {};
-    }
-    const auto fault = settle(*target, spec::basic::ack{delivery_tag}, false);
-    if (is_mergeable && !fault) {
-        output_.mark();
-        marked_ack_ = source;
-    }
-    return fault;
-}
-
 void connection::hand_back(channel_id where, std::uint64_t delivery_tag) {
     channel* const target = find_usable(where);
     if (target != nullptr && !target->settle_delivery(delivery_tag, false) && answer_peer())
@@ -169,23 +143,26 @@ void connection::cancel_no_wait(channel_id where, std::string_view consumer_tag)
     if (target == nullptr || cancel.fault)
         return;
     cancel.arguments.back() = 1; // the codec leaves this bit reserved
+    release_delayed_acks(*target);
     write_method(where.number, cancel.id, cancel.arguments);
     target->note_cancel(consumer_tag);
     target->forget_consumer(consumer_tag);
 }
 
 bool connection::declare_no_wait(channel_id where, const spec::queue::declare& method) {
+    channel* const target = find_usable(where);
     encoded_method declare = encode_method(method);
-    if (find_usable(where) == nullptr || declare.fault ||
-        4 + declare.arguments.size() > terms_.payload_max())
+    if (target == nullptr || declare.fault || 4 + declare.arguments.size() > terms_.payload_max())
         return false;
     char& flags = declare.arguments[3 + method.queue.size()]; // behind a short and the name
     flags = static_cast<char>(static_cast<unsigned char>(flags) | 0x10U);
+    release_delayed_acks(*target);
     write_method(where.number, declare.id, declare.arguments);
     return true;
 }
 
 void connection::release_settlements(channel& where) {
+    release_delayed_acks(where);
     const std::string& held = where.held_settlements;
     if (held.empty())
         return;
@@ -200,8 +177,8 @@ template <class Keep>
 TASKWIRE_INLINE publish_result connection::publish_body(channel_id where, const message_head& head,
                                                         std::string_view body, Keep&& keep) try {
     assert(!output_.has_loan());
-    auto* target = channels_.find(where);
-    if (target == nullptr || !target->accepts_commands())
+    auto* target = find_usable(where);
+    if (target == nullptr)
         return {errc::channel_closed};
     if (!target->flow_active)
         return {errc::flow_stopped};
@@ -211,9 +188,9 @@ TASKWIRE_INLINE publish_result connection::publish_body(channel_id where, const 
         const auto method = head.method();
         auto properties = head.properties();
         correlation_.stamp(properties, target->unconfirmed.next());
-        fault = write_message(where.number, {method, properties}, body);
+        fault = write_message(*target, {method, properties}, body);
     } else {
-        fault = write_message(where.number, head, body);
+        fault = write_message(*target, head, body);
     }
     if (fault)
         return {fault};
@@ -247,7 +224,7 @@ publish_result connection::publish(channel_id where, const message_head& head, b
 
 /// Method, header and bodies go out as one run: nothing else of the channel may come in between. A
 /// large body is the caller's to write.
-std::error_code connection::write_message(std::uint16_t where, const message_head& head,
+std::error_code connection::write_message(channel& target, const message_head& head,
                                           std::string_view body) {
     const auto sizes = head.measure();
     if (sizes.fault != errc{})
@@ -256,6 +233,8 @@ std::error_code connection::write_message(std::uint16_t where, const message_hea
     if (header_size > terms_.payload_max())
         return errc::header_exceeds_frame_max;
 
+    release_delayed_acks(target);
+    const auto where = target.id.number;
     const bool is_large = output_queue::is_large(body.size());
     const bool is_one_frame = !is_large && !body.empty() && body.size() <= terms_.payload_max();
     const auto size = method_frame_overhead + sizes.arguments + frame_overhead + header_size +

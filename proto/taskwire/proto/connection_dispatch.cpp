@@ -90,6 +90,7 @@ void connection::on_channel_method(channel& where, const spec::method_info& info
         return on_server_cancel(where, args);
     case ch::flow::id.packed():
         if (ch::flow method; decode(args, method) && answer_peer()) {
+            release_delayed_acks(where);
             write(where.id.number, ch::flow_ok{method.active});
             where.flow_active = method.active;
             event_ = event::flow{where.id, method.active};
@@ -133,6 +134,7 @@ void connection::on_server_cancel(channel& where, std::string_view args) {
     spec::basic::cancel method;
     if (!decode(args, method) || !answer_peer())
         return;
+    release_delayed_acks(where);
     constexpr char no_wait = 1; // a bit of the last octet
     if ((args.back() & no_wait) == 0)
         write(where.id.number, spec::basic::cancel_ok{method.consumer_tag});
@@ -285,6 +287,7 @@ void connection::on_channel_close(channel& where, const spec::channel::close& me
         return on_channel_close_ok(where);
     if (where.state == channel_state::closing)
         return; // the closes cross: the answer to our own is still due
+    drop_delayed_acks(where);
     where.incoming.end();
     where.reason = {static_cast<reply_code>(method.reply_code),
                     printable(method.reply_text),

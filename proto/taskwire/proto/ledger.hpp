@@ -50,6 +50,17 @@ class ledger {
         const auto* oldest = tags_.front();
         return oldest != nullptr && oldest->tag == tag && !has_skipped_tag_ ? oldest->value : 0;
     }
+    /// The consumer of `tag`; 0 if it has none, or is not outstanding.
+    std::uint32_t consumer_of(std::uint64_t tag) const {
+        const auto* consumer = tags_.find(tag);
+        return consumer == nullptr ? 0 : *consumer;
+    }
+    /// The highest tag up to which none can be outstanding.
+    std::uint64_t settled_up_to() const {
+        if (has_skipped_tag_)
+            return 0;
+        return tags_.empty() ? last_opened_ : tags_.front()->tag - 1;
+    }
     std::size_t outstanding() const { return tags_.size(); }
     /// The outstanding tags of one consumer. Costs O(outstanding).
     std::size_t count_of(std::uint32_t consumer) const;

@@ -64,6 +64,7 @@ class pending_settlements {
     bool may_be_held_back() const {
         return std::min(count_, credit_ + got_count_) + publishes_ahead_ > forwarded_max;
     }
+    std::uint16_t prefetch() const { return prefetch_; }
     bool has_gets() const { return got_count_ != 0; }
     /// The queue of the settlements; empty if they may be for several.
     const std::string& queue() const { return queue_; }

@@ -97,7 +97,8 @@ settle_result consumer_core::settle(proto::channel_id where, const Method& metho
                 return failed->settle_others(first, method);
         }
     }
-    const auto result = to_settle_result(channel_->owner().settle(where, method));
+    const auto result =
+        to_settle_result(channel_->owner().settle(where, method, options().ack_delay));
     if (position_.is_possible() && result == settle_result::sent && where == channel_->id())
         position_.settled(method.delivery_tag, is_multiple(method));
     return result;

@@ -48,18 +48,24 @@ class session final : public connection_core, public std::enable_shared_from_thi
         after_command();
         return fault;
     }
-    /// Like `send`, for a consumer: see `connect_options::merge_acks`.
+    /// Like `send`, for a consumer: see `merge_acks` and `ack_delay` in the options.
     template <proto::sendable Method>
-    [[nodiscard]] std::error_code settle(proto::channel_id where, const Method& method) {
+    [[nodiscard]] std::error_code settle(proto::channel_id where, const Method& method,
+                                         [[maybe_unused]] std::chrono::milliseconds ack_delay) {
         if constexpr (std::same_as<Method, spec::basic::ack>) {
             if (options_.merge_acks && !method.multiple) {
-                const auto fault = machine_.ack_merged(where, method.delivery_tag);
+                const auto fault =
+                    ack_delay.count() > 0
+                        ? machine_.ack_delayed(where, method.delivery_tag, ack_delay, now())
+                        : machine_.ack_merged(where, method.delivery_tag);
                 after_command();
                 return fault;
             }
         }
         return send(where, method);
     }
+    /// A consumer has an `ack_delay`, so no blocking read may hold up the timer from now on.
+    void expect_delayed_acks() { has_delayed_acks_ = true; }
     void hand_back(proto::channel_id where, std::uint64_t delivery_tag) {
         machine_.hand_back(where, delivery_tag);
         after_command();
@@ -282,6 +288,7 @@ class session final : public connection_core, public std::enable_shared_from_thi
     state state_ = state::connecting;
     pending_operations pending_;
     bool in_turn_ = false;
+    bool has_delayed_acks_ = false;
 };
 
 } // namespace taskwire::detail
