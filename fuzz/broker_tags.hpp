@@ -14,7 +14,8 @@
 namespace taskwire::fuzz {
 
 /// A model of the broker's outstanding delivery tags. It checks that a written basic.ack with
-/// `multiple` covers only deliveries that the owner has acknowledged.
+/// `multiple` covers only deliveries that the owner has acknowledged, and that neither a basic.nack
+/// nor a close overtakes a delayed acknowledgement.
 class broker_tags {
   public:
     void on_open_queued(proto::channel_id where) { opening_epochs_.push_back(where.epoch); }
@@ -26,6 +27,9 @@ class broker_tags {
     void on_owner_ack(proto::channel_id where, const spec::basic::ack& method) {
         channels_[where.epoch].erase(method.delivery_tag, method.multiple);
     }
+    void on_delayed_ack(proto::channel_id where, std::uint64_t tag) {
+        channels_[where.epoch].delayed.insert(tag);
+    }
     void on_written(const frame& written) {
         namespace basic = spec::basic;
         if (decoded<spec::channel::open>(written)) {
@@ -33,6 +37,7 @@ class broker_tags {
             opening_epochs_.pop_front();
         }
         auto& tags = channels_[epochs_[written.channel]];
+        check_delayed(tags.delayed, written);
         if (const auto ack = decoded<basic::ack>(written); ack && ack->multiple)
             hold(tags.unacknowledged.empty() || *tags.unacknowledged.begin() > ack->delivery_tag,
                  "an acknowledgement covers only what the owner has acknowledged");
@@ -53,8 +58,20 @@ class broker_tags {
         }
 
         std::set<std::uint64_t> unacknowledged; ///< by the owner, and outstanding at the broker
+        std::set<std::uint64_t> delayed;        ///< acknowledged with a delay, and not written yet
         std::uint64_t last = 0;
     };
+
+    static void check_delayed(std::set<std::uint64_t>& delayed, const frame& written) {
+        if (const auto ack = decoded<spec::basic::ack>(written))
+            delayed.erase(delayed.lower_bound(ack->multiple ? 0 : ack->delivery_tag),
+                          delayed.upper_bound(ack->delivery_tag));
+        if (const auto nack = decoded<spec::basic::nack>(written); nack && nack->multiple)
+            hold(delayed.empty() || *delayed.begin() > nack->delivery_tag,
+                 "a nack covers no delayed acknowledgement");
+        if (decoded<spec::channel::close>(written))
+            hold(delayed.empty(), "a close sends the delayed acknowledgements first");
+    }
 
     template <class Method>
     static std::optional<Method> decoded(const frame& written) {

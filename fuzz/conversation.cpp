@@ -55,6 +55,7 @@ std::string pattern(std::size_t size) {
 } // namespace
 
 conversation::conversation(listener peer) : peer_(std::move(peer)), machine_(options(), now_) {
+    machine_.use_pool(pool_);
     drain();
 }
 
@@ -223,7 +224,7 @@ void conversation::settle(input& in) {
     switch (what % 4) {
     case 0:
         if (requeue) // an ack has no other use for this bit
-            return ack_merged(where, tag, what / 8U);
+            return ack_merged(where, tag, what / 8U, /*is_delayed=*/multiple);
         return settle(where, spec::basic::ack{tag, multiple}, multiple);
     case 1:
         return settle(where, spec::basic::nack{tag, multiple, requeue}, multiple);
@@ -260,12 +261,17 @@ void conversation::settle(proto::channel_id where, const Method& method, bool mu
 }
 
 /// Acknowledges `first_tag` + n for each set bit n, without a write in between.
-void conversation::ack_merged(proto::channel_id where, std::uint64_t first_tag, unsigned tag_bits) {
+void conversation::ack_merged(proto::channel_id where, std::uint64_t first_tag, unsigned tag_bits,
+                              bool is_delayed) {
+    constexpr std::chrono::milliseconds delay{250};
     for (auto tag = first_tag; tag_bits != 0; ++tag, tag_bits /= 2) {
-        if (tag_bits % 2 == 0 || machine_.ack_merged(where, tag))
+        if (tag_bits % 2 == 0 || (is_delayed ? machine_.ack_delayed(where, tag, delay, now_)
+                                             : machine_.ack_merged(where, tag)))
             continue;
         broker_tags_.on_owner_ack(where, {tag});
         auto& known = tags_[where.epoch];
+        if (is_delayed && !known.transactional)
+            broker_tags_.on_delayed_ack(where, tag);
         hold(known.transactional || known.unacknowledged.erase(tag) == 1,
              "only a delivery that waits for it is acknowledged");
     }

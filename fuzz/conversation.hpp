@@ -64,7 +64,8 @@ class conversation {
     void settle(input& in);
     template <class Method>
     void settle(proto::channel_id where, const Method& method, bool multiple);
-    void ack_merged(proto::channel_id where, std::uint64_t first_tag, unsigned tag_bits);
+    void ack_merged(proto::channel_id where, std::uint64_t first_tag, unsigned tag_bits,
+                    bool is_delayed);
     void pass(std::uint8_t amount);
     void drain();
     void write();
@@ -77,6 +78,7 @@ class conversation {
 
     listener peer_;
     time_point now_{};
+    proto::block_pool pool_{std::size_t{64} * 1024};
     proto::connection machine_;
     test::client_judge bytes_;
     test::event_judge events_;

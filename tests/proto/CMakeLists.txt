@@ -13,7 +13,7 @@ taskwire_proto_test(table codec table_test.cpp table_conversion_test.cpp table_d
 taskwire_proto_test(wire codec wire_test.cpp properties_test.cpp frame_test.cpp error_test.cpp
     printable_test.cpp)
 taskwire_proto_test(parts codec buffers_test.cpp channel_table_test.cpp deadlines_test.cpp ring_test.cpp
-    ledger_test.cpp sasl_test.cpp unconfirmed_test.cpp whole_delivery_test.cpp)
+    ledger_test.cpp sasl_test.cpp unconfirmed_test.cpp whole_delivery_test.cpp block_pool_test.cpp)
 taskwire_proto_test(recovery recovery EXHAUSTIVE recovery_test.cpp left_out_test.cpp refusal_test.cpp
     topology_test.cpp topology_refusal_test.cpp stream_position_test.cpp subscription_test.cpp
     saturating_test.cpp silent_node_test.cpp)
@@ -25,7 +25,7 @@ taskwire_proto_test(channel machine channel_test.cpp request_test.cpp close_test
     pending_settlements_test.cpp)
 taskwire_proto_test(publish machine publish_test.cpp confirm_test.cpp return_test.cpp)
 taskwire_proto_test(consume machine consume_test.cpp cancel_test.cpp content_test.cpp bulk_test.cpp
-    fault_test.cpp limit_test.cpp merged_acks_test.cpp)
+    fault_test.cpp limit_test.cpp merged_acks_test.cpp delayed_acks_test.cpp)
 taskwire_proto_test(window memory publish_window_test.cpp publish_loss_test.cpp
     ../support/allocations.cpp)
 taskwire_proto_test(walk machine walk_test.cpp)

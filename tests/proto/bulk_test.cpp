@@ -81,6 +81,23 @@ TEST_CASE("a large body is the same however it is cut, and has no more memory th
             .replay_once();
 }
 
+TEST_CASE("a large body is received into a spare block, however it is cut") {
+    for (const std::size_t cut : {1U, 1000U, 20'008U, 200'000U}) {
+        proto::block_pool pool{1'000'000};
+        pool.give_back(pool.take(100'000));
+        open_channel(32'768)
+            .client([&](world& w) {
+                w.machine.use_pool(pool);
+                const auto text = letters(3 * payload_max + 17'000);
+                arrived whole;
+                feed(w, in_frames(text), cut, whole);
+                CHECK(whole.body == text);
+                CHECK(whole.memory == 100'000);
+            })
+            .replay_once();
+    }
+}
+
 TEST_CASE("a frame is received where it stays once enough of it has come") {
     open_channel(32'768)
         .client([](world& w) {

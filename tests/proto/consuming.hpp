@@ -34,6 +34,14 @@ inline std::string delivered(int tag, const std::string& consumer = "c") {
            " routing_key=q | | ";
 }
 
+inline std::string single_ack(int tag) {
+    return "1 basic.ack delivery_tag=" + std::to_string(tag);
+}
+
+inline std::string merged_ack(int tag) {
+    return single_ack(tag) + " multiple";
+}
+
 /// Four deliveries wait for their acknowledgement.
 inline script four() {
     auto talk = consuming();

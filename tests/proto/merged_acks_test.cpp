@@ -15,14 +15,6 @@ script::action acks_of(std::vector<std::uint64_t> tags) {
     };
 }
 
-std::string single_ack(int tag) {
-    return "1 basic.ack delivery_tag=" + std::to_string(tag);
-}
-
-std::string merged_ack(int tag) {
-    return single_ack(tag) + " multiple";
-}
-
 TEST_CASE("consecutive acknowledgements of one write become one frame") {
     four().client(acks_of({1, 2, 3})).expect(merged_ack(3)).check(waiting(1)).replay_once();
 }

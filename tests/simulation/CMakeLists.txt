@@ -12,9 +12,9 @@ set(decisions failure.cpp detail/consuming/consumer_ending.cpp detail/consuming/
     detail/recovery/restoration_topology.cpp)
 list(TRANSFORM decisions PREPEND ${PROJECT_SOURCE_DIR}/lib/taskwire/)
 add_executable(simulate main.cpp world.cpp scenario.cpp link.cpp broker.cpp session.cpp
-    session_channel.cpp network.cpp client.cpp client_actions.cpp client_events.cpp client_setup.cpp
-    producer.cpp worker.cpp worker_life.cpp subscriber.cpp recovery_judge.cpp rules.cpp
-    regressions.cpp ../support/print.cpp ${machines} ${decisions})
+    session_channel.cpp session_settling.cpp network.cpp client.cpp client_actions.cpp
+    client_events.cpp client_setup.cpp producer.cpp worker.cpp worker_life.cpp subscriber.cpp
+    recovery_judge.cpp rules.cpp regressions.cpp ../support/print.cpp ${machines} ${decisions})
 target_compile_definitions(simulate PRIVATE
     $<TARGET_PROPERTY:taskwire_proto,COMPILE_DEFINITIONS>)
 target_include_directories(simulate PRIVATE ${PROJECT_SOURCE_DIR}/proto ${PROJECT_SOURCE_DIR}/lib

@@ -138,7 +138,7 @@ void client::drain(time_point now) {
         return;
     check(machine_->poll() == nullptr, "nothing happens between two polls");
     write(now);
-    judge();
+    judge(now);
 }
 
 void client::write(time_point now) {
@@ -176,7 +176,7 @@ void client::write_rest(time_point now) {
 }
 
 /// Checks the parts of the machine's contract that hold at any time.
-void client::judge() const {
+void client::judge(time_point now) const {
     const bool closed = machine_->state() == proto::connection_state::closed;
     check(!closed, "a closed machine says so");
     if (machine_->state() != proto::connection_state::open || machine_->heartbeat().count() != 0 ||
@@ -185,7 +185,7 @@ void client::judge() const {
     if (producer_)
         producer_->judge();
     for (const auto& each : workers_)
-        each.judge();
+        each.judge(net_.host().rules, now);
 }
 
 void client::shut_down(time_point now) {

@@ -84,7 +84,7 @@ class client {
     void write_rest(time_point now);
     void drain(time_point now);
     void lose(std::error_code why, time_point now);
-    void judge() const;
+    void judge(time_point now) const;
 
     // client_events.cpp: the events of the connection
     void judge_event(const proto::any_event& event);

@@ -53,6 +53,7 @@ void pipe::drop(bool for_good) {
     bytes_.clear();
     taken_ = 0;
     pieces_.clear();
+    has_dropped_ = true;
     finished_ = false; // an end that was under way is gone, too
     mute_ = mute_ || for_good;
 }

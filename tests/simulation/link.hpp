@@ -24,6 +24,8 @@ class pipe {
         return free >= network_.socket_capacity / 4 ? free : 0;
     }
     std::size_t under_way() const { return bytes_.size() - taken_; }
+    /// True if the reader has taken every byte that was ever written.
+    bool is_caught_up() const { return under_way() == 0 && !finished_ && !has_dropped_; }
     /// True if the writer has ever had to wait for room.
     bool was_full() const { return was_full_; }
     void write(std::string_view bytes, time_point now);
@@ -56,6 +58,7 @@ class pipe {
     time_point stalled_until_;
     bool finished_ = false; ///< the end is in flight, or has arrived
     bool mute_ = false;
+    bool has_dropped_ = false;
     bool was_full_ = false;
 };
 
@@ -67,8 +70,12 @@ struct meant_ack {
     /// Consecutive acknowledgements may share a frame if they have the same group, other than 0.
     std::uint64_t merge_group = 0;
     bool is_of_close = false; ///< not the application has sent it, but its close
+    /// The end of its `ack_delay`. Consecutive acknowledgements with one may change their order.
+    time_point deadline = never;
+    std::uint64_t tag = 0; ///< of a delayed one
 
     bool is_cancel() const { return count == 0; }
+    bool is_delayed() const { return deadline != never; }
 };
 
 /// What the manual promises for a consumer whose channel the program is closing.

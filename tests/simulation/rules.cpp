@@ -13,8 +13,9 @@ constexpr auto rule_table = std::to_array<counted_rule>({
     {"a recovery reports each consumer once", 50},
     {"a consumer that keeps an order is not cancelled", 6},
     {"a close costs an unseen delivery no attempt", 1.8},
+    {"delayed acknowledgements keep their limits", 10},
 });
-static_assert(rule_table.size() == static_cast<std::size_t>(rule::attempts_are_kept) + 1);
+static_assert(rule_table.size() == static_cast<std::size_t>(rule::ack_delay_is_bounded) + 1);
 
 } // namespace
 

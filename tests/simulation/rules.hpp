@@ -12,6 +12,7 @@ enum class rule {
     consumers_reported,
     order_is_kept,
     attempts_are_kept,
+    ack_delay_is_bounded,
 };
 
 /// Records which rules one seed has judged.

@@ -79,6 +79,7 @@ struct scenario {
     duration work_max{};
     unsigned ack_multiple = 0;
     bool merges_acks = false;
+    std::chrono::milliseconds ack_delay{0};
     unsigned hand_back = 0;
     unsigned stale_ack = 0;
     unsigned wrong_ack = 0;

@@ -122,7 +122,8 @@ class session {
     void on_basic_method(std::uint16_t number, method_id id, std::string_view arguments);
     void on_consume(std::uint16_t number, std::string_view arguments);
     void on_cancel(std::uint16_t number, std::string_view arguments);
-    void take_meant(std::uint16_t number, bool cancels);
+    void take_meant(std::uint16_t number, method_id id, std::string_view arguments);
+    void take_delayed(std::deque<meant_ack>& under_way, const spec::basic::ack& method);
     void take_merged(std::deque<meant_ack>& under_way, std::uint64_t count);
     void on_settle(std::uint16_t number, std::uint64_t tag, bool multiple, bool requeue);
     void on_content_frame(const frame& each);

@@ -62,7 +62,7 @@ void session::handle_method(std::uint16_t number, method_id id, std::string_view
     const bool settles = id == b::ack::id || id == b::nack::id || id == b::reject::id;
     const bool cancels = id == b::cancel::id && (arguments.back() & 1) == 0; // not an answer
     if (settles || cancels)
-        take_meant(number, cancels);
+        take_meant(number, id, arguments);
     if (place_ == place::closing)
         return;
     if (is_trapped(id))
@@ -106,6 +106,8 @@ void session::handle_method(std::uint16_t number, method_id id, std::string_view
 void session::on_channel_close(std::uint16_t number) {
     auto& where = channels_[number];
     const promised_end& promise = link_.promised_ends[number];
+    check(std::ranges::none_of(link_.acks_under_way[number], &meant_ack::is_delayed),
+          "a close sends the delayed acknowledgements first");
     if (promise.keeps_order)
         home_.rules.check(rule::order_is_kept, !where.was_cancelled_by_close);
     for (const auto unseen : promise.unseen)
@@ -281,65 +283,6 @@ void session::on_cancel(std::uint16_t number, std::string_view arguments) {
         write(number, b::cancel_ok{tag});
     else if (cancelled_count != 0) // no-wait, which otherwise only follows the broker's cancel
         channels_[number].was_cancelled_by_close = true;
-}
-
-/// A cancel that an acknowledgement has overtaken may not come later. It never comes if it still
-/// waited its turn when the client closed the channel.
-void session::take_meant(std::uint16_t number, bool cancels) {
-    auto& under_way = link_.acks_under_way[number];
-    const auto found =
-        std::find_if(under_way.begin(), under_way.end(),
-                     [cancels](const meant_ack& each) { return each.is_cancel() == cancels; });
-    if (found == under_way.end() && !cancels && link_.promised_ends.contains(number)) {
-        meant_ = {.is_of_close = true};
-        return;
-    }
-    check(found != under_way.end(), cancels ? "no acknowledgement overtakes a cancel"
-                                            : "the client acknowledges only what it means to");
-    meant_ = *found;
-    under_way.erase(cancels ? found : under_way.begin(), found + 1);
-}
-
-/// Adds the acknowledgements that may share the present one's frame, up to `count` in all.
-void session::take_merged(std::deque<meant_ack>& under_way, std::uint64_t count) {
-    while (meant_.merge_group != 0 && meant_.count < count && !under_way.empty() &&
-           under_way.front().merge_group == meant_.merge_group) {
-        meant_.deliveries += under_way.front().deliveries;
-        ++meant_.count;
-        under_way.pop_front();
-    }
-}
-
-void session::on_settle(std::uint16_t number, std::uint64_t tag, bool multiple, bool requeue) {
-    auto& known = channels_[number].deliveries;
-    const auto covered = [&](const unacked& each) {
-        return each.tag == tag || (multiple && (tag == 0 || each.tag < tag));
-    };
-    meant_ack done;
-    for (const auto& each : known) {
-        if (!covered(each))
-            continue;
-        done.deliveries += each.number;
-        ++done.count;
-        if (each.taken_back)
-            continue;
-        auto& settled = home_.at(each.message);
-        check(!settled.gone, "a delivery is acknowledged at most once");
-        if (requeue)
-            put_back(each);
-        else
-            settled.gone = true;
-    }
-    if (meant_.is_of_close) {
-        check(requeue && (done.count != 0 || tag == 0), "a close only requeues what is unsettled");
-        std::erase_if(known, covered);
-        return;
-    }
-    check(done.count != 0, "an acknowledgement names an outstanding delivery (406)");
-    take_merged(link_.acks_under_way[number], done.count);
-    check(done.count == meant_.count && done.deliveries == meant_.deliveries,
-          "an acknowledgement settles the deliveries that it is meant for");
-    std::erase_if(known, covered);
 }
 
 void session::on_content_frame(const frame& each) {

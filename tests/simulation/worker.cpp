@@ -131,7 +131,7 @@ void worker::settle_worked(time_point now) {
     } else {
         for (auto& each : jobs_)
             if (each.worked && !each.settled && owns(each))
-                settle_one(each);
+                settle_one(each, now);
     }
     if (std::any_of(jobs_.begin(), jobs_.end(),
                     [&](const job& each) { return each.worked && !each.settled && owns(each); }))
@@ -144,10 +144,14 @@ void worker::settle_worked(time_point now) {
     }
 }
 
-void worker::settle_one(job& each) {
+void worker::settle_one(job& each, time_point now) {
     each.settled = true;
     const bool requeue = roll_->chance(options_->hand_back);
-    if (!requeue && options_->merges_acks)
+    if (const auto delay = options_->ack_delay; !requeue && delay != 0ms)
+        note_settlement(
+            owner_->machine().ack_delayed(channel_, each.tag, delay, now),
+            {.deliveries = each.number, .count = 1, .deadline = now + delay, .tag = each.tag});
+    else if (!requeue && options_->merges_acks)
         note_settlement(owner_->machine().ack_merged(channel_, each.tag),
                         {each.number, 1, each.consumer});
     else if (!requeue)
@@ -199,13 +203,28 @@ void worker::note_settlement(std::error_code fault, const meant_ack& meant) {
     }
 }
 
-void worker::judge() const {
+void worker::judge(rule_coverage& rules, time_point now) const {
     if (channel_.number == 0 || !owner_->machine().is_open(channel_))
         return;
     const auto outstanding = std::count_if(
         jobs_.begin(), jobs_.end(), [&](const job& each) { return owns(each) && !each.settled; });
     check(owner_->machine().unacknowledged_count(channel_) == static_cast<std::size_t>(outstanding),
           "the ledger knows what is unacknowledged");
+    judge_ack_delay(rules, now);
+}
+
+/// Once the broker has handled all output, the acknowledgements that it lacks are being delayed.
+void worker::judge_ack_delay(rule_coverage& rules, time_point now) const {
+    link& wire = owner_->wire();
+    const auto& missing = wire.acks_under_way[channel_.number];
+    const bool is_broker_up_to_date = owner_->machine().queued_bytes() == 0 &&
+                                      wire.to_broker.is_caught_up() && !wire.has_met_alarm;
+    if (!is_broker_up_to_date || missing.empty() ||
+        !std::ranges::all_of(missing, &meant_ack::is_delayed))
+        return;
+    rules.check(rule::ack_delay_is_bounded,
+                now <= missing.front().deadline &&
+                    (options_->prefetch == 0 || 2 * missing.size() <= options_->prefetch));
 }
 
 } // namespace taskwire::simulation

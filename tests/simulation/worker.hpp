@@ -3,6 +3,7 @@
 #include <string>
 #include <vector>
 
+#include <simulation/rules.hpp>
 #include <simulation/tasks.hpp>
 #include <taskwire/detail/consuming/consumer_ending.hpp>
 #include <taskwire/detail/recovery/restoration_actions.hpp>
@@ -41,7 +42,7 @@ class worker {
     void on_delivery(const proto::event::delivery& delivery, time_point now);
     void on_channel_closed(time_point now);
     void on_connection_lost();
-    void judge() const;
+    void judge(rule_coverage& rules, time_point now) const;
 
   private:
     enum class state : std::uint8_t { idle, starting, consuming, resubscribing };
@@ -67,7 +68,8 @@ class worker {
     void work(job& each);
     void acknowledge_stale(const job& each);
     void settle_worked(time_point now);
-    void settle_one(job& each);
+    void settle_one(job& each, time_point now);
+    void judge_ack_delay(rule_coverage& rules, time_point now) const;
     void settle_front();
     void provoke(std::uint64_t tag);
     template <class Method>

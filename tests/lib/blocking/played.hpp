@@ -62,12 +62,13 @@ struct played {
         accept_consumer();
         return opening.get();
     }
-    void accept_consumer() {
-        const auto channel = far.open_channel();
-        far.expect<basic::qos>();
-        far.send(channel, basic::qos_ok{});
-        far.expect<basic::consume>();
-        far.send(channel, basic::consume_ok{"c"});
+    void accept_consumer() { accept_consumer(far); }
+    static void accept_consumer(peer& broker) {
+        const auto channel = broker.open_channel();
+        broker.expect<basic::qos>();
+        broker.send(channel, basic::qos_ok{});
+        broker.expect<basic::consume>();
+        broker.send(channel, basic::consume_ok{"c"});
     }
     void deliver(std::uint64_t tag, std::string_view body) {
         far.send_message(1, basic::deliver{"c", tag, false, "", "q"}, {}, body);

@@ -87,6 +87,22 @@ TEST_CASE("std::exit writes the messages that linger") {
     CHECK(status_of(child) == 0);
 }
 
+TEST_CASE("std::exit writes the delayed acknowledgements") {
+    server listener;
+    const auto child = start_child([&] {
+        const blocking::client client{options_at(listener.port()), no_deputy};
+        const auto consumer = client.open_consumer("q", {.prefetch_count = 10, .ack_delay = 1h});
+        consumer.ack(consumer.next().value());
+        std::exit(0);
+    });
+    auto far = listener.accept();
+    far.open();
+    played::accept_consumer(far);
+    far.send_message(1, basic::deliver{"c", 1, false, "", "q"}, {}, "");
+    CHECK(far.expect<basic::ack>()->delivery_tag == 1);
+    CHECK(status_of(child) == 0);
+}
+
 TEST_CASE("std::exit makes another round trip behind the message of a static destructor") {
     server listener;
     const auto child = start_child([&] {

@@ -19,11 +19,13 @@ struct setting {
     bool merges_acks = true;
 };
 
+/// With the odd prefetch, the last delayed acknowledgement is still waiting when a program ends.
 template <class Scenario>
 void in_every_setting(const Scenario& scenario) {
     for (const std::string queue_type : {"classic", "quorum"})
         for (auto chosen : {setting{}, setting{.options = {.prefetch_count = 200}},
-                            setting{.options = {.prefetch_count = 200}, .merges_acks = false}})
+                            setting{.options = {.prefetch_count = 200}, .merges_acks = false},
+                            setting{.options = {.prefetch_count = 199, .ack_delay = 1h}}})
             for (const bool has_second_consumer : {false, true}) {
                 CAPTURE(queue_type);
                 CAPTURE(chosen.options.prefetch_count);

@@ -100,6 +100,27 @@ TEST_SUITE("contract") {
         }
     }
 
+    TEST_CASE_TEMPLATE("an acknowledgement waits for its delay, or for half of the prefetch", Api,
+                       asio_api, blocking_api, loop_api) {
+        for (const auto delay : {200ms, std::chrono::milliseconds::max()}) {
+            message_ledger ledger{{.options = {.prefetch_count = 4, .ack_delay = delay}}, 5};
+            Api program{ledger.program_options()};
+            ledger.declare_and_consume(program);
+            const std::array taken{next_of(program), next_of(program), next_of(program),
+                                   next_of(program)};
+            const auto start = std::chrono::steady_clock::now();
+            handle(program, ledger, taken[1]);
+            if (delay != 200ms) {
+                CHECK_FALSE(program.next_within(250ms));
+                handle(program, ledger, taken[0]);
+            }
+            CHECK(next_of(program).body() == "4");
+            CHECK(std::chrono::steady_clock::now() - start >= 200ms);
+            program.close();
+            ledger.judge();
+        }
+    }
+
     TEST_CASE_TEMPLATE("a consumer with the longest tag resumes and changes its prefetch", Api,
                        asio_api, blocking_api, loop_api) {
         const std::string tag = std::string(252, 'x') + "\xe2\x82\xac";

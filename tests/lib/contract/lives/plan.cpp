@@ -343,7 +343,8 @@ void print_program(std::ostream& output, const plan& life) {
            << (life.merges_acks ? "" : ", no merge_acks")
            << (life.is_transactional ? ", transactional" : "");
     if (has_consumer(life))
-        output << ", prefetch " << life.consumer.prefetch_count << ", " << life.consumer.on_close;
+        output << ", prefetch " << life.consumer.prefetch_count << ", " << life.consumer.on_close
+               << ", ack_delay " << life.consumer.ack_delay.count() << " ms";
     if (has_handler(life))
         output << ", " << life.handler.on_throw << " after " << life.handler.requeue_pause.count()
                << " ms";
@@ -385,6 +386,9 @@ plan draw_plan(std::uint64_t seed) {
         make_slow_transaction(random, life);
     else
         draw_steps(random, life);
+    if (life.merges_acks)
+        life.consumer.ack_delay =
+            std::chrono::milliseconds{random.pick<int>({{0, 2}, {1, 1}, {30, 1}})};
     return life;
 }
 
