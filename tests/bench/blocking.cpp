@@ -25,7 +25,8 @@ void require(bool is_fine) {
 
 void publish(const blocking::client& client, const workload& what, auto& line) {
     const auto window = what.window_of_channel();
-    const auto publisher = client.open_publisher({.unconfirmed_count_max = window});
+    const auto publisher = client.open_publisher(
+        {.unconfirmed_count_max = window, .unconfirmed_bytes_max = what.window_bytes()});
     const blocking::batch batch{publisher};
     const taskwire::spec::basic::publish method{.routing_key = "q"};
     const taskwire::spec::basic::properties persistent{.delivery_mode = std::uint8_t{2}};
@@ -42,7 +43,8 @@ void publish(const blocking::client& client, const workload& what, auto& line) {
 
 void consume(const blocking::client& client, const workload& what, auto& line) {
     const auto consumer = client.open_consumer(
-        "q", {.prefetch_count = static_cast<std::uint16_t>(what.window_of_channel())});
+        "q", {.prefetch_count = static_cast<std::uint16_t>(what.window_of_channel()),
+              .ack_delay = what.ack_delay});
     line.arrive_and_wait();
     for (auto left = what.count / what.channels; left > 0; --left) {
         const auto task = consumer.next();
@@ -55,7 +57,6 @@ void consume(const blocking::client& client, const workload& what, auto& line) {
 
 int main(int count, char** words) {
     const auto what = workload::from(count, words);
-    const auto uri = "amqp://127.0.0.1:" + std::to_string(what.port);
     std::optional<measure> since;
     const auto start_or_finish = [&]() noexcept {
         if (since)
@@ -67,7 +68,7 @@ int main(int count, char** words) {
     std::vector<std::jthread> threads;
     while (threads.size() < what.channels) {
         if (!last || what.mode.ends_with("-threads"))
-            last.emplace(uri);
+            last.emplace(what.uri());
         threads.emplace_back([&, client = *last] {
             if (what.mode.starts_with("publish"))
                 publish(client, what, line);

@@ -1,12 +1,15 @@
+#include <atomic>
 #include <cstdio>
 #include <cstdlib>
 #include <memory>
 #include <string>
 #include <utility>
 
+#include <asio/bind_executor.hpp>
 #include <asio/co_spawn.hpp>
 #include <asio/detached.hpp>
 #include <asio/io_context.hpp>
+#include <asio/thread_pool.hpp>
 
 #include <taskwire/consumer.hpp>
 #include <taskwire/publisher.hpp>
@@ -23,6 +26,7 @@
 ///     consume              a callback per delivery, which acknowledges it
 ///     consume-busy         the same after a millisecond of computing
 ///     consume-await        a coroutine per channel: co_await next(), co_await ack()
+///     consume-pool         consumer::run, with a handler on a pool of four threads
 ///     roundtrip            one message at a time, to itself: a callback, which sends the next one
 ///     roundtrip-await      the same in a coroutine: co_await next()
 ///     call                 an rpc_client's request to consumer::run, and the reply
@@ -74,7 +78,7 @@ awaitable<void> publish(connection on, run& all) {
     const auto& what = all.what();
     publisher_options options;
     options.unconfirmed_count_max = what.window_of_channel();
-    options.unconfirmed_bytes_max = what.window_bytes();
+    options.unconfirmed_bytes_max = options.waiting_bytes_max = what.window_bytes();
     std::vector<publisher> publishers;
     for (std::uint16_t i = 0; i < what.channels; ++i)
         publishers.push_back(co_await publisher::open(on, options));
@@ -120,10 +124,29 @@ awaitable<void> take_and_ack(const consumer& from, run& all) {
     }
 }
 
+consumer_options consumer_options_of(const workload& task) {
+    return {.prefetch_count = static_cast<std::uint16_t>(task.window_of_channel()),
+            .ack_delay = task.ack_delay};
+}
+
+awaitable<void> consume_on_pool(connection link, run& all) {
+    constexpr std::uint16_t thread_count = 4;
+    asio::thread_pool threads{thread_count};
+    const auto source = co_await consumer::open(link, "q", consumer_options_of(all.what()));
+    std::atomic<std::size_t> handled_count = 0;
+    const auto handler = asio::bind_executor(threads, [&](const delivery&) {
+        if (++handled_count != all.what().count)
+            return;
+        all.report();
+        source.drain(asio::detached);
+    });
+    all.begin();
+    co_await source.run(handler, {.concurrency = thread_count});
+}
+
 awaitable<void> consume(connection on, run& all) {
     const auto& what = all.what();
-    consumer_options options;
-    options.prefetch_count = static_cast<std::uint16_t>(what.window_of_channel());
+    const auto options = consumer_options_of(what);
     std::vector<consumer> consumers;
     for (std::uint16_t i = 0; i < what.channels; ++i)
         consumers.push_back(co_await consumer::open(on, "q", options));
@@ -144,11 +167,12 @@ awaitable<void> consume(connection on, run& all) {
 
 awaitable<void> work(const strand& executor, run& all) {
     const auto& what = all.what();
-    connect_options options;
-    options.endpoints = {{"127.0.0.1", what.port, false}};
+    auto options = connect_options::from_uri(what.uri());
     options.protocol.heartbeat = std::chrono::seconds{0};
     const auto on = co_await connection::connect(executor, options);
-    if (what.mode.starts_with("consume"))
+    if (what.mode == "consume-pool")
+        co_await consume_on_pool(on, all);
+    else if (what.mode.starts_with("consume"))
         co_await consume(on, all);
     else if (what.mode.starts_with("roundtrip"))
         co_await roundtrip(on, all);

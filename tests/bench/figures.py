@@ -11,9 +11,11 @@ import dataclasses
 import os
 import pathlib
 import random
+import re
 import statistics
 import sys
 import tempfile
+import urllib.parse
 from collections.abc import Iterator
 
 import pika
@@ -25,9 +27,12 @@ import rabbitmq
 Result = dict[str, float]
 Rounds = list[dict[str, Result]]  # the results of each round, by client
 
-PEER, BATCHED_PEER, WORKER = "rabbitmq-c", "batched rabbitmq-c", "worker"
+PEER, BATCHED_PEER, POOL, WORKER = "rabbitmq-c", "batched rabbitmq-c", "thread pool", "worker"
 APIS = {"Asio": "client", "blocking": "blocking", "loop_client": "loop"}
-PROGRAMS = {PEER: "rabbitmqc", BATCHED_PEER: "rabbitmqc", **APIS}
+PROGRAMS = {PEER: "rabbitmqc", BATCHED_PEER: "rabbitmqc", POOL: "client", **APIS}
+MODES = {BATCHED_PEER: "consume-batched", POOL: "consume-pool"}
+OWN_CLIENTS = [*APIS, POOL, WORKER]
+POOL_THREADS = 4
 METRICS = {"messages_per_s": "Messages per second",
            "broker_cpu_us_per_message": "The broker's CPU time per message, in µs",
            "cpu_us_per_message": "The client's CPU time per message, in µs"}
@@ -36,6 +41,10 @@ COUNTS = {"quorum": {1: 400, 16: 4_000, 256: 15_000},
           "classic": {1: 1_500, 16: 6_000, 256: 12_000},
           "sink": {1: 4_000, 4: 12_000, 256: 60_000}}
 COUNT_MIN = 8 * handlers.STEP
+# The size and the messages of a run with large bodies.
+LARGE_BODIES = {"100 kB": (100_000, 10_000), "200 kB": (200_000, 5_000), "1 MB": (1_000_000, 1_500),
+                "16 MB": (16_000_000, 160)}
+LARGE_IN_FLIGHT = 8
 CORES = [str(core) for core in sorted(os.sched_getaffinity(0))]
 
 
@@ -43,11 +52,19 @@ def program(build: str, name: str) -> list[str]:
     return [f"{build}/tests/bench/taskwire-bench-{name}"]
 
 
+def small_task(target: str, mode: str, in_flight: int, scale: float) -> measuring.Task:
+    return measuring.Task(mode, max(int(COUNTS[target][in_flight] * scale), COUNT_MIN), window=in_flight)
+
+
 class SinkTarget:
     """The sink and the client have one core each."""
 
     def __init__(self, build: str) -> None:
         self.bench = measuring.Bench(f"{build}/tests/bench", CORES[0], CORES[-1])
+
+    def extra_tasks(self, mode: str, scale: float) -> Iterator[tuple[str, measuring.Task]]:
+        for label, (size, count) in LARGE_BODIES.items():
+            yield label, measuring.Task(mode, max(int(count * scale), LARGE_IN_FLIGHT), size, LARGE_IN_FLIGHT)
 
     def measure(self, build: str, client: str, task: measuring.Task) -> Result:
         sink = measuring.Sink(self.bench, task)
@@ -59,6 +76,15 @@ class QueueTarget:
 
     def __init__(self, build: str, broker: rabbitmq.Broker, queue_type: str) -> None:
         self.build, self.broker, self.queue_type = build, broker, queue_type
+        url = urllib.parse.urlsplit(measuring.run([str(rabbitmq.BROKER_SH), "tls-url", broker.folder]).stdout.strip())
+        self.tls_port, self.ca_file = url.port, dict(urllib.parse.parse_qsl(url.query))["cacertfile"]
+
+    def extra_tasks(self, mode: str, scale: float) -> Iterator[tuple[str, measuring.Task]]:
+        if self.queue_type != "quorum":
+            return
+        for in_flight in (16, 256) if mode == "consume" else ():
+            yield "ack_delay", dataclasses.replace(small_task("quorum", mode, in_flight, scale), ack_delay_ms=1)
+        yield "TLS", dataclasses.replace(small_task("quorum", mode, 256, scale), ca_file=self.ca_file)
 
     def measure(self, build: str, client: str, task: measuring.Task) -> Result:
         self.prepare_queue(task)
@@ -66,8 +92,9 @@ class QueueTarget:
         if client == WORKER:
             result = self.run_worker(build, task)
         else:
+            port = self.tls_port if task.ca_file else self.broker.port
             result = measuring.measure(self.broker.bench, program(build, PROGRAMS[client]), task,
-                                       contextlib.nullcontext(rabbitmq.End(self.broker.port)))
+                                       contextlib.nullcontext(rabbitmq.End(port)))
         return {**result, "broker_cpu_us_per_message": (self.broker_cpu_us() - cpu_before_us) / task.count}
 
     def prepare_queue(self, task: measuring.Task) -> None:
@@ -98,22 +125,31 @@ def open_target(build: str, name: str) -> Iterator[SinkTarget | QueueTarget]:
         yield SinkTarget(build)
         return
     cores = ",".join(CORES)
-    with tempfile.TemporaryDirectory() as scratch, rabbitmq.Broker(measuring.Bench(scratch, cores, cores)) as broker:
-        yield QueueTarget(build, broker, name)
+    with tempfile.TemporaryDirectory() as scratch:
+        certificates = os.environ["TASKWIRE_BROKER_TLS"] = f"{scratch}/certificates"
+        measuring.run([str(rabbitmq.BROKER_SH.with_name("certificates.sh")), certificates])
+        with rabbitmq.Broker(measuring.Bench(scratch, cores, cores)) as broker:
+            yield QueueTarget(build, broker, name)
 
 
 def baseline_of(client: str) -> str:
     return f"{client} of the baseline"
 
 
+def takes_part(client: str, target: SinkTarget | QueueTarget, task: measuring.Task) -> bool:
+    consumes_queue = task.consumes and isinstance(target, QueueTarget)
+    return bool({BATCHED_PEER: task.consumes and task.window > 1 and task.body == measuring.Task.body,
+                 POOL: consumes_queue and task.window >= POOL_THREADS,
+                 WORKER: consumes_queue and not task.ack_delay_ms and not task.ca_file}.get(client, True))
+
+
 def run_rounds(target: SinkTarget | QueueTarget, task: measuring.Task, options: argparse.Namespace) -> Rounds:
-    own_clients = [*APIS, WORKER] if task.consumes and isinstance(target, QueueTarget) else list(APIS)
-    own_clients = [client for client in own_clients if client in options.clients]
-    runs = {client: (options.build, client, task) for client in (PEER, *own_clients)}
-    if task.consumes and task.window > 1:
-        runs[BATCHED_PEER] = (options.build, BATCHED_PEER, dataclasses.replace(task, mode="consume-batched"))
+    tasks = {client: dataclasses.replace(task, mode=MODES.get(client, task.mode))
+             for client in (PEER, BATCHED_PEER, *options.clients) if takes_part(client, target, task)}
+    runs = {client: (options.build, client, tasks[client]) for client in tasks}
     if options.baseline:
-        runs |= {baseline_of(client): (options.baseline, client, task) for client in own_clients}
+        runs |= {baseline_of(client): (options.baseline, client, tasks[client])
+                 for client in tasks if client in OWN_CLIENTS}
     target.measure(*runs[PEER])  # warms the broker up
     order = random.Random(1)
     return [{name: target.measure(*runs[name]) for name in order.sample(list(runs), len(runs))}
@@ -146,7 +182,8 @@ def main() -> None:
     parser.add_argument("--baseline", metavar="BUILD", help="also compare with the programs of this build")
     parser.add_argument("--targets", nargs="+", choices=COUNTS, default=list(COUNTS))
     parser.add_argument("--modes", nargs="+", choices=["consume", "publish"], default=["consume", "publish"])
-    parser.add_argument("--clients", nargs="+", choices=[*APIS, WORKER], default=[*APIS, WORKER])
+    parser.add_argument("--clients", nargs="+", choices=OWN_CLIENTS, default=OWN_CLIENTS)
+    parser.add_argument("--only", metavar="REGEX", default="", help="only the workloads whose name matches")
     parser.add_argument("--rounds", type=int, default=7, help="at least 2")
     parser.add_argument("--scale", type=float, default=1, help="a factor for the messages of a run")
     options = parser.parse_args()
@@ -154,9 +191,11 @@ def main() -> None:
     for name in options.targets:
         with open_target(options.build, name) as target:
             for mode in options.modes:
-                for in_flight, count in COUNTS[name].items():
-                    task = measuring.Task(mode, max(int(count * options.scale), COUNT_MIN), window=in_flight)
-                    results[f"{name}, {mode} {in_flight}"] = run_rounds(target, task, options)
+                tasks = [("", small_task(name, mode, in_flight, options.scale)) for in_flight in COUNTS[name]]
+                for label, task in [*tasks, *target.extra_tasks(mode, options.scale)]:
+                    workload = ", ".join(filter(None, [name, f"{mode} {task.window}", label]))
+                    if re.search(options.only, workload):
+                        results[workload] = run_rounds(target, task, options)
     print_tables(results, options)
 
 

@@ -15,13 +15,13 @@ class loop_benchmark {
     explicit loop_benchmark(const taskwire::bench::workload& task) : task_(task) {}
 
     void run() {
-        auto options =
-            taskwire::client_options::from_uri("amqp://127.0.0.1:" + std::to_string(task_.port));
+        auto options = taskwire::client_options::from_uri(task_.uri());
         options.connect.on_connected = [this](const taskwire::endpoint&) { start(); };
         const auto fail = [](const taskwire::failure& fault) { throw taskwire::error{fault}; };
+        taskwire::publisher_options publishing{.unconfirmed_count_max = task_.window};
+        publishing.unconfirmed_bytes_max = publishing.waiting_bytes_max = task_.window * task_.body;
         client_ = std::make_unique<taskwire::loop_client>(
-            options, taskwire::loop_options{.on_error = fail,
-                                            .publisher = {.unconfirmed_count_max = task_.window}});
+            options, taskwire::loop_options{.on_error = fail, .publisher = publishing});
         pollfd watched{client_->descriptor(), POLLIN, 0};
         while (done_count_ < task_.count)
             if (::poll(&watched, 1, -1) > 0)
@@ -34,7 +34,9 @@ class loop_benchmark {
         start_ = measure_now();
         if (task_.mode == "publish")
             return fill_window();
-        client_->consume("q", {.prefetch_count = static_cast<std::uint16_t>(task_.window)},
+        client_->consume("q",
+                         {.prefetch_count = static_cast<std::uint16_t>(task_.window),
+                          .ack_delay = task_.ack_delay},
                          [this](const taskwire::delivery& message) {
                              client_->ack(message);
                              ++done_count_;

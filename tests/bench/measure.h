@@ -13,6 +13,7 @@ struct measure {
     double wall;
     double user;
     double system;
+    double page_faults;
 };
 
 static inline double measure_clock(void) {
@@ -35,6 +36,7 @@ static inline struct measure measure_now(void) {
     now.wall = measure_clock();
     now.user = (double)usage.ru_utime.tv_sec + (double)usage.ru_utime.tv_usec / 1e6;
     now.system = (double)usage.ru_stime.tv_sec + (double)usage.ru_stime.tv_usec / 1e6;
+    now.page_faults = (double)usage.ru_minflt;
     return now;
 }
 
@@ -60,6 +62,7 @@ static inline void measure_print(const char* name, struct measure since, double 
            name, count, count / (now.wall - since.wall),
            (now.user + now.system - since.user - since.system) * 1e6 / count,
            (now.user - since.user) * 1e6 / count, measure_rss_kib());
+    printf(", \"page_faults\": %.0f", now.page_faults - since.page_faults);
     if (allocations >= 0)
         printf(", \"allocations_per_message\": %.4f", allocations / count);
 }

@@ -27,6 +27,8 @@ class Task:
     body: int = 256  # bytes
     window: int = 0  # messages; 0: 256 when consuming, else 1024
     channels: int = 1
+    ack_delay_ms: int = 0
+    ca_file: str = ""  # for TLS
 
     @property
     def consumes(self):
@@ -34,8 +36,9 @@ class Task:
 
     def words(self, port):
         window = self.window or (256 if self.consumes else 1024)
+        extras = [str(self.ack_delay_ms), self.ca_file] if self.ack_delay_ms or self.ca_file else []
         return [self.mode, str(port), str(self.count), str(self.body), str(window),
-                str(self.channels)]
+                str(self.channels), *extras]
 
 
 @dataclasses.dataclass(frozen=True)
@@ -153,6 +156,11 @@ def system_calls(bench, program, task, new_end):
             return int(re.search(r"^100\.00.*?(\d+)\s+(?:\d+\s+)?total$", out.read(), re.M)
                        .group(1))
     return per_message(task, count_of)
+
+
+def page_faults(bench, program, task, new_end):
+    """The page faults of a warm program."""
+    return per_message(task, lambda each: measure(bench, program, each, new_end(each))["page_faults"])
 
 
 def works(command):

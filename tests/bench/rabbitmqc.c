@@ -1,4 +1,5 @@
 #include <amqp.h>
+#include <amqp_ssl_socket.h>
 #include <amqp_tcp_socket.h>
 #include <pthread.h>
 #include <stdint.h>
@@ -16,7 +17,8 @@ struct workload {
     amqp_channel_t channels;
     amqp_bytes_t body;
     int port;
-    unsigned threads; /* each does all of the above, on a connection of its own */
+    const char* ca_file; /* NULL: no TLS */
+    unsigned threads;    /* each does all of the above, on a connection of its own */
 };
 
 static void require(int fine, const char* what) {
@@ -184,6 +186,7 @@ static struct workload read_words(int count, char** words) {
     what.body = amqp_bytes_malloc(count > 4 ? strtoul(words[4], NULL, 10) : 256);
     memset(what.body.bytes, 'x', what.body.len);
     what.port = atoi(words[2]);
+    what.ca_file = count > 8 && *words[8] ? words[8] : NULL;
     what.threads = 1;
     return what;
 }
@@ -191,7 +194,11 @@ static struct workload read_words(int count, char** words) {
 static void* run(void* given) {
     const struct workload what = *(const struct workload*)given;
     amqp_connection_state_t on = amqp_new_connection();
-    amqp_socket_t* socket = amqp_tcp_socket_new(on);
+    amqp_socket_t* socket = what.ca_file ? amqp_ssl_socket_new(on) : amqp_tcp_socket_new(on);
+    if (what.ca_file) {
+        require(amqp_ssl_socket_set_cacert(socket, what.ca_file) == AMQP_STATUS_OK, "the CA file");
+        amqp_ssl_socket_set_verify_hostname(socket, 0); /* it cannot match an IP address */
+    }
     require(amqp_socket_open(socket, "127.0.0.1", what.port) == AMQP_STATUS_OK, "connecting");
     require_reply(amqp_login(on, "/", 0, 131072, 0, AMQP_SASL_METHOD_PLAIN, "guest", "guest"),
                   "login");

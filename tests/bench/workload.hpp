@@ -1,19 +1,22 @@
 #pragma once
 
 #include <algorithm>
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <cstdio>
 #include <cstdlib>
+#include <string>
 #include <string_view>
 
 namespace taskwire::bench {
 
 /// What a client program of this folder is asked to do:
 ///
-///     PROGRAM MODE PORT COUNT [BODY [WINDOW [CHANNELS]]]
+///     PROGRAM MODE PORT COUNT [BODY [WINDOW [CHANNELS [ACK_DELAY_MS [CA_FILE]]]]]
 ///
 /// The window is the number of unconfirmed messages, or the prefetch; channels share it evenly.
+/// With a CA file the client uses TLS.
 struct workload {
     std::string_view mode;
     std::uint16_t port = 0;
@@ -21,12 +24,19 @@ struct workload {
     std::size_t body = 256; ///< bytes
     std::size_t window = 0; ///< messages
     std::uint16_t channels = 1;
+    std::chrono::milliseconds ack_delay{0};
+    std::string ca_file;
+
+    std::string uri() const {
+        const auto address = "://127.0.0.1:" + std::to_string(port);
+        return ca_file.empty() ? "amqp" + address : "amqps" + address + "?cacertfile=" + ca_file;
+    }
 
     std::size_t window_of_channel() const { return std::max<std::size_t>(window / channels, 1); }
 
     /// The window in bytes of bodies, for clients that have one: their memory follows it. At least
     /// a few bodies of any size fit.
-    std::size_t window_bytes() const { return std::max(std::size_t{2} << 20U, 4 * body); }
+    std::size_t window_bytes() const { return std::max(std::size_t{2} << 20U, 8 * body); }
 
     /// Messages that fit into both windows.
     std::size_t places() const {
@@ -35,8 +45,10 @@ struct workload {
 
     static workload from(int count, char** words) {
         if (count < 4) {
-            std::fprintf(stderr, "usage: %s MODE PORT COUNT [BODY [WINDOW [CHANNELS]]]\n",
-                         words[0]);
+            std::fprintf(
+                stderr,
+                "usage: %s MODE PORT COUNT [BODY [WINDOW [CHANNELS [ACK_DELAY_MS [CA_FILE]]]]]\n",
+                words[0]);
             std::exit(2);
         }
         const auto number = [&](int at, unsigned long other) {
@@ -49,6 +61,8 @@ struct workload {
         result.body = number(4, 256);
         result.window = number(5, result.mode.starts_with("consume") ? 256 : 1024);
         result.channels = static_cast<std::uint16_t>(std::max(number(6, 1), 1UL));
+        result.ack_delay = std::chrono::milliseconds{number(7, 0)};
+        result.ca_file = count > 8 ? words[8] : "";
         return result;
     }
 };
