@@ -22,6 +22,7 @@ set(client_sources
     taskwire/detail/async/process.cpp
     taskwire/detail/async/records.cpp
     taskwire/detail/broker/broker_facts.cpp
+    taskwire/detail/consuming/call_queue.cpp
     taskwire/detail/consuming/consumer_closing.cpp
     taskwire/detail/consuming/consumer_core.cpp
     taskwire/detail/consuming/consumer_ending.cpp
@@ -32,7 +33,7 @@ set(client_sources
     taskwire/detail/consuming/failed_deliveries.cpp
     taskwire/detail/consuming/handler_pool.cpp
     taskwire/detail/consuming/handler_pool_settling.cpp
-    taskwire/detail/consuming/remote_call.cpp
+    taskwire/detail/consuming/remote_handler.cpp
     taskwire/detail/consuming/rpc_core.cpp
     taskwire/detail/consuming/rpc_reply.cpp
     taskwire/detail/publishing/confirm_watch.cpp

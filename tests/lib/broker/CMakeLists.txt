@@ -13,6 +13,7 @@ if(TARGET taskwire_client)
         handler_reply_test.cpp
         handler_shutdown_test.cpp
         handler_test.cpp
+        handler_threads_test.cpp
         hooks_test.cpp
         hosted_test.cpp
         late_ack_test.cpp

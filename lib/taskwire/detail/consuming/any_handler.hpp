@@ -24,13 +24,14 @@ inline constexpr bool survives_co_await = true;
 #endif
 
 /// A handler of `consumer::run` of any type: a function or a coroutine, with or without a reply.
+/// Copies share the program's object.
 class any_handler {
   public:
     template <class Handler>
     any_handler(Handler handler, const strand& home)
-        : call_(&call<Handler>),
-          replies_(!std::is_void_v<value_of<Handler>>),
-          is_coroutine_(returns_awaitable<Handler>) {
+        : call_(&call<Handler>), replies_(!std::is_void_v<value_of<Handler>>) {
+        if constexpr (!returns_awaitable<Handler>)
+            invoke_ = &invoke<Handler>;
         if constexpr (!unbound<Handler>)
             if (!is_at_home(handler, home))
                 executor_ = asio::get_associated_executor(handler, home);
@@ -40,10 +41,12 @@ class any_handler {
     asio::awaitable<void> operator()(const delivery& task, response& answer) const {
         return call_(target_.get(), task, answer);
     }
+    /// The same without a coroutine, for a handler that is none.
+    void call_function(const delivery& task, response& answer) const {
+        invoke_(target_.get(), task, answer);
+    }
     bool replies() const { return replies_; }
-    bool is_coroutine() const { return is_coroutine_; }
-    /// Keeps the user's object alive.
-    std::shared_ptr<void> target() const { return target_; }
+    bool is_coroutine() const { return invoke_ == nullptr; }
     /// Where it must run; empty: on the strand.
     const asio::any_io_executor& executor() const { return executor_; }
 
@@ -61,25 +64,32 @@ class any_handler {
         using value = value_of<Handler>;
         static_assert(std::is_void_v<value> || std::constructible_from<response, value>,
                       "a handler returns nothing, a std::string or a taskwire::response");
-        auto& handler = *static_cast<Handler*>(target);
+        [[maybe_unused]] auto& handler = *static_cast<Handler*>(target);
         if constexpr (returns_awaitable<Handler> && std::is_void_v<value>) {
             co_await handler(task);
         } else if constexpr (returns_awaitable<Handler>) {
             auto result = co_await handler(task);
             answer = response{std::move(result)};
-        } else if constexpr (std::is_void_v<value>) {
-            handler(task);
         } else {
-            answer = response{handler(task)};
+            invoke<Handler>(target, task, answer);
         }
         co_return;
     }
 
+    template <class Handler>
+    static void invoke(void* target, const delivery& task, [[maybe_unused]] response& answer) {
+        auto& handler = *static_cast<Handler*>(target);
+        if constexpr (std::is_void_v<result_of<Handler>>)
+            handler(task);
+        else
+            answer = response{handler(task)};
+    }
+
     std::shared_ptr<void> target_;
     asio::awaitable<void> (*call_)(void*, const delivery&, response&);
+    void (*invoke_)(void*, const delivery&, response&) = nullptr;
     asio::any_io_executor executor_;
     bool replies_;
-    bool is_coroutine_;
 };
 
 } // namespace taskwire::detail

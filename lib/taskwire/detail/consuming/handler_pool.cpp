@@ -48,8 +48,12 @@ void handler_pool::start(operation_id operation, close_callback done) {
     consumer().queue().push([self = shared_from_this()] { // no handler runs inside `run`
         const strand& home = self->consumer().get_strand();
         const auto on_end = [self](const std::exception_ptr&) { self->on_loop_ended(); };
+        if (self->handler_.executor()) {
+            self->remote_ = std::make_shared<remote_handler>(self->consumer().queue());
+            self->remote_->open(self->handler_, self->options_.concurrency);
+        }
         while (self->places_.size() < self->options_.concurrency) {
-            auto& added = self->places_.emplace_back(self->handler_, home);
+            auto& added = self->places_.emplace_back(self->places_.size(), home);
             asio::co_spawn(asio::any_io_executor{home}, self->loop(added),
                            asio::bind_cancellation_slot(added.give_up.slot(), on_end));
         }
@@ -69,7 +73,7 @@ asio::awaitable<void> handler_pool::loop(place& mine) {
         try {
             mine.is_cancellable = !handler_.executor();
             if (has_started && handler_.executor())
-                has_started = co_await mine.remote(task, answer);
+                has_started = co_await remote_->call(mine.number, task, answer);
             else if (has_started)
                 co_await handler_(task, answer);
         } catch (...) {
@@ -114,8 +118,8 @@ void handler_pool::return_unstarted() {
 void handler_pool::wake_places() {
     for (auto& each : places_) {
         each.pause.cancel();
-        if (!may_start(each.task))
-            each.remote.withdraw();
+        if (remote_ && !may_start(each.task))
+            remote_->withdraw(each.number);
     }
 }
 
@@ -138,10 +142,9 @@ void handler_pool::drain(const drain_request& request, operation_id operation,
                          close_callback done) {
     if (result_)
         return done(result_);
-    const bool is_from_handler = std::ranges::any_of(places_, [&](const place& each) {
-        return request.is_awaited_by(each.coroutine) || each.remote.is_source_of(request);
-    });
-    if (is_from_handler)
+    const bool is_from_handler = std::ranges::any_of(
+        places_, [&](const place& each) { return request.is_awaited_by(each.coroutine); });
+    if (is_from_handler || (remote_ && remote_->is_source_of(request)))
         done({});
     else
         drain_waiters_.add(operation, std::move(done));
@@ -187,6 +190,8 @@ void handler_pool::on_loop_ended() {
         give_up({std::make_error_code(std::errc::not_enough_memory)});
     if (--loops_left_ != 0)
         return;
+    if (remote_)
+        remote_->close();
     note_end(consumer().ended());
     close_channel();
 }

@@ -11,7 +11,7 @@
 #include <taskwire/detail/consuming/any_handler.hpp>
 #include <taskwire/detail/consuming/consumer_core.hpp>
 #include <taskwire/detail/consuming/failed_deliveries.hpp>
-#include <taskwire/detail/consuming/remote_call.hpp>
+#include <taskwire/detail/consuming/remote_handler.hpp>
 
 namespace taskwire::detail {
 
@@ -40,10 +40,9 @@ class handler_pool : public std::enable_shared_from_this<handler_pool> {
 
   private:
     struct place {
-        place(const any_handler& handler, const strand& home)
-            : pause(home), remote(handler, home) {}
+        place(std::size_t index, const strand& home) : number(index), pause(home) {}
+        std::size_t number;
         asio::steady_timer pause;
-        remote_call remote;
         asio::cancellation_signal give_up;
         asio::cancellation_slot coroutine; ///< of the loop, and so of a handler on the strand
         delivery_id task;                  ///< the last one that it took
@@ -88,6 +87,7 @@ class handler_pool : public std::enable_shared_from_this<handler_pool> {
     handle<consumer_core> from_;
     close_callback done_; ///< may own the handler's executor, so it is destroyed after that
     any_handler handler_;
+    std::shared_ptr<remote_handler> remote_; ///< null if the handler runs on the strand
     run_options options_;
     std::deque<place> places_;
     std::size_t loops_left_ = 0;

@@ -1,0 +1,166 @@
+#include <taskwire/detail/consuming/call_queue.hpp>
+
+#include <algorithm>
+#include <stdexcept>
+
+#include <asio/bind_cancellation_slot.hpp>
+#include <asio/co_spawn.hpp>
+
+namespace taskwire::detail {
+
+/// If its executor destroys a job before or during a call, the calls that depend on it fail.
+class call_queue::job {
+  public:
+    explicit job(std::shared_ptr<call_queue> queue) : queue_(std::move(queue)) {}
+    job(job&&) = default;
+    job(const job&) = delete;
+    job& operator=(const job&) = delete;
+    ~job() {
+        if (!queue_)
+            return;
+        const bool is_dropped = is_waiting_;
+        while (handler_ || (is_dropped && begin_call({})))
+            end_call(std::make_exception_ptr(std::runtime_error{"its executor has stopped"}));
+    }
+
+    /// For a handler that is a function.
+    void operator()() {
+        const auto deadline = now() + job_time_max;
+        for (bool has_time = true;
+             has_time && begin_call({.thread = std::this_thread::get_id()});) {
+            std::exception_ptr thrown;
+            auto start = deadline;
+            try {
+                queue_->post_jobs(*handler_); // for the calls behind this one
+                start = now();
+                handler_->call_function(current().task, current().answer);
+            } catch (...) {
+                thrown = std::current_exception();
+            }
+            const auto end = now();
+            has_time = end < deadline;
+            end_call(std::move(thrown), /*was_quick=*/end - start < quick_call_time);
+        }
+    }
+
+    /// For a handler that is a coroutine.
+    static asio::awaitable<void> run(job self) {
+        const auto cancellation = co_await asio::this_coro::cancellation_state;
+        if (!self.begin_call({.coroutine = cancellation.slot()}))
+            co_return;
+        std::exception_ptr thrown;
+        try {
+            co_await (*self.handler_)(self.current().task, self.current().answer);
+        } catch (...) {
+            thrown = std::current_exception();
+        }
+        self.end_call(std::move(thrown));
+    }
+
+  private:
+    call& current() const { return queue_->calls_[number_]; }
+
+    bool begin_call(const caller& identity) {
+        const std::lock_guard lock{queue_->mutex_};
+        if (std::exchange(is_waiting_, false))
+            --queue_->waiting_job_count_;
+        if (queue_->queued_.empty())
+            return false;
+        handler_ = *queue_->handler_;
+        number_ = queue_->queued_.front();
+        queue_->queued_.pop_front();
+        queue_->callers_[number_] = identity;
+        current().has_started = true;
+        return true;
+    }
+
+    void end_call(std::exception_ptr thrown, bool was_quick = false) {
+        handler_.reset(); // `run` may complete now, and the program's object must not outlive that
+        current().thrown = std::move(thrown);
+        std::unique_lock lock{queue_->mutex_};
+        queue_->are_calls_quick_ = was_quick;
+        queue_->end(number_, std::move(lock));
+    }
+
+    std::shared_ptr<call_queue> queue_;
+    std::optional<any_handler> handler_; ///< during a call
+    std::size_t number_ = 0;
+    bool is_waiting_ = true;
+};
+
+call_queue::call_queue(const any_handler& handler, std::size_t count,
+                       std::function<void()> on_ended)
+    : calls_(count), handler_(&handler), callers_(count), on_ended_(std::move(on_ended)) {
+    ended_.reserve(count);
+}
+
+void call_queue::push(std::size_t number) {
+    const std::lock_guard lock{mutex_};
+    queued_.push_back(number);
+}
+
+void call_queue::start_jobs() {
+    if (handler_ != nullptr)
+        post_jobs(*handler_);
+}
+
+/// Counts another job, if the queued calls need one.
+bool call_queue::reserve_job() {
+    const std::lock_guard lock{mutex_};
+    if (waiting_job_count_ >= queued_.size() || (are_calls_quick_ && waiting_job_count_ != 0))
+        return false;
+    ++waiting_job_count_;
+    return true;
+}
+
+void call_queue::post_jobs(const any_handler& handler) {
+    while (reserve_job()) {
+        job added{shared_from_this()};
+        if (handler.is_coroutine()) {
+            // The signal is never emitted: it gives the coroutine a slot of its own.
+            const auto signal = std::make_shared<asio::cancellation_signal>();
+            asio::co_spawn(handler.executor(), job::run(std::move(added)),
+                           asio::bind_cancellation_slot(signal->slot(),
+                                                        [signal](const std::exception_ptr&) {}));
+        } else {
+            asio::post(handler.executor(), std::move(added));
+        }
+    }
+}
+
+void call_queue::withdraw(std::size_t number) {
+    std::unique_lock lock{mutex_};
+    if (std::erase(queued_, number) != 0)
+        end(number, std::move(lock));
+}
+
+void call_queue::end(std::size_t number, std::unique_lock<std::mutex> lock) {
+    callers_[number].reset();
+    ended_.push_back(number);
+    if (ended_.size() > 1)
+        return;
+    lock.unlock();
+    const std::lock_guard notifying{notification_mutex_};
+    if (on_ended_)
+        on_ended_();
+}
+
+void call_queue::take_ended(std::vector<std::size_t>& numbers) {
+    const std::lock_guard lock{mutex_};
+    numbers = ended_;
+    ended_.clear();
+}
+
+std::optional<call_queue::caller> call_queue::caller_of(std::size_t number) {
+    const std::lock_guard lock{mutex_};
+    return callers_[number];
+}
+
+void call_queue::close() {
+    const std::scoped_lock lock{notification_mutex_, mutex_};
+    handler_ = nullptr;
+    queued_.clear();
+    on_ended_ = nullptr;
+}
+
+} // namespace taskwire::detail

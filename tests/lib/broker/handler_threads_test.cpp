@@ -1,0 +1,106 @@
+#include <doctest/doctest.h>
+
+#include <atomic>
+
+#include <asio/bind_executor.hpp>
+#include <asio/executor_work_guard.hpp>
+#include <asio/redirect_error.hpp>
+#include <asio/thread_pool.hpp>
+
+#include "service.hpp"
+
+/// `consumer::run` with a handler that is bound to another executor.
+namespace taskwire::test {
+namespace {
+
+/// The test's thread runs its jobs.
+struct manual_context : asio::io_context {
+    using io_context::shutdown;
+
+    template <class Condition>
+    void run_until(Condition is_met) {
+        const auto work = asio::make_work_guard(get_executor());
+        while (!is_met())
+            REQUIRE(run_one_for(patience) != 0);
+    }
+};
+
+TEST_SUITE("handler") {
+    TEST_CASE("after quick calls, a slow one holds up no delivery while a thread is free") {
+        constexpr int count = 200;
+        mailbox finished;
+        mailbox go_on;
+        std::atomic<int> quick_count = 0;
+        asio::thread_pool threads{4};
+        serving source;
+        source.fill(count);
+        const delivery_function handler = [&](const delivery& task) {
+            if (task.body() == "100" || task.body() == "101" || task.body() == "150")
+                go_on.next();
+            else if (++quick_count == count - 3)
+                finished.put("");
+        };
+        const auto subscriber = source.consume(source.queue, {.prefetch_count = count});
+        subscriber.run(asio::bind_executor(threads, handler), {.concurrency = 16}, use_future);
+        finished.next();
+        for (int slow = 0; slow < 3; ++slow)
+            go_on.put("");
+        take(subscriber.drain(use_future));
+        CHECK(source.count(source.queue) == 0);
+        threads.join();
+    }
+
+    TEST_CASE("calls that have ended together are acknowledged in order, in shared frames") {
+        constexpr int count = 64;
+        constexpr std::uint64_t ack_size = 21;
+        manual_context elsewhere;
+        mailbox is_held;
+        mailbox go_on;
+        serving source;
+        source.fill(count);
+        std::deque<asio::steady_timer> gates;
+        const delivery_coroutine handler = [&](const delivery&) -> asio::awaitable<void> {
+            std::error_code opened;
+            co_await gates.emplace_front(elsewhere, never)
+                .async_wait(asio::redirect_error(asio::use_awaitable, opened));
+        };
+        const auto subscriber = source.consume(source.queue, {.prefetch_count = count});
+        subscriber.run(asio::bind_executor(elsewhere, handler), {.concurrency = count}, use_future);
+        elsewhere.run_until([&] { return gates.size() == count; });
+        const auto sent_before = take(source.near.read_counters(use_future)).bytes_sent;
+        asio::post(subscriber.get_executor(), [&] {
+            is_held.put("");
+            go_on.next();
+        });
+        is_held.next();
+        for (auto& newest_first : gates)
+            newest_first.cancel();
+        elsewhere.run();
+        go_on.put("");
+        take(subscriber.drain(use_future));
+        CHECK(take(source.near.read_counters(use_future)).bytes_sent - sent_before <
+              count * ack_size);
+        CHECK(source.count(source.queue) == 0);
+    }
+
+    TEST_CASE("a delivery is not acknowledged if its executor destroys the unfinished handler") {
+        manual_context elsewhere;
+        serving source;
+        source.fill(1);
+        bool has_started = false;
+        const delivery_coroutine handler = [&](const delivery&) -> asio::awaitable<void> {
+            has_started = true;
+            asio::steady_timer work{elsewhere, never};
+            co_await work.async_wait(asio::use_awaitable);
+        };
+        const auto subscriber = source.consume(source.queue);
+        subscriber.run(asio::bind_executor(elsewhere, handler), {.requeue_pause = 1h}, use_future);
+        elsewhere.run_until([&] { return has_started; });
+        elsewhere.shutdown();
+        take(subscriber.drain(use_future));
+        CHECK(take(source.consume(source.queue).next(use_future)).redelivered());
+    }
+}
+
+} // namespace
+} // namespace taskwire::test
