@@ -53,7 +53,8 @@ if(NOT TASKWIRE_SANITIZE AND CMAKE_BUILD_TYPE MATCHES "^Rel")
     # Beside other load the sink answers late, and the client reads once in vain before it waits.
     taskwire_add_test(bench-guard extra GROUP release
         COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/guard_test.py ${CMAKE_CURRENT_BINARY_DIR}
-        PROGRAMS frozen_clock taskwire_bench_client taskwire_bench_sink
+        PROGRAMS frozen_clock taskwire_bench_blocking taskwire_bench_client taskwire_bench_loop
+            taskwire_bench_sink
         PROPERTIES RUN_SERIAL TRUE SKIP_RETURN_CODE 77)
     # It fails unless the sink has seen every message.
     taskwire_add_test(bench-blocking extra GROUP release

@@ -27,6 +27,7 @@
 ///     consume-busy         the same after a millisecond of computing
 ///     consume-await        a coroutine per channel: co_await next(), co_await ack()
 ///     consume-pool         consumer::run, with a handler on a pool of four threads
+///     consume-pool-queued  the same, with a concurrency as high as the prefetch
 ///     roundtrip            one message at a time, to itself: a callback, which sends the next one
 ///     roundtrip-await      the same in a coroutine: co_await next()
 ///     call                 an rpc_client's request to consumer::run, and the reply
@@ -132,7 +133,10 @@ consumer_options consumer_options_of(const workload& task) {
 awaitable<void> consume_on_pool(connection link, run& all) {
     constexpr std::uint16_t thread_count = 4;
     asio::thread_pool threads{thread_count};
-    const auto source = co_await consumer::open(link, "q", consumer_options_of(all.what()));
+    const auto options = consumer_options_of(all.what());
+    const auto concurrency =
+        all.what().mode.ends_with("-queued") ? options.prefetch_count : thread_count;
+    const auto source = co_await consumer::open(link, "q", options);
     std::atomic<std::size_t> handled_count = 0;
     const auto handler = asio::bind_executor(threads, [&](const delivery&) {
         if (++handled_count != all.what().count)
@@ -141,7 +145,7 @@ awaitable<void> consume_on_pool(connection link, run& all) {
         source.drain(asio::detached);
     });
     all.begin();
-    co_await source.run(handler, {.concurrency = thread_count});
+    co_await source.run(handler, {.concurrency = concurrency});
 }
 
 awaitable<void> consume(connection on, run& all) {
@@ -170,7 +174,7 @@ awaitable<void> work(const strand& executor, run& all) {
     auto options = connect_options::from_uri(what.uri());
     options.protocol.heartbeat = std::chrono::seconds{0};
     const auto on = co_await connection::connect(executor, options);
-    if (what.mode == "consume-pool")
+    if (what.mode.starts_with("consume-pool"))
         co_await consume_on_pool(on, all);
     else if (what.mode.starts_with("consume"))
         co_await consume(on, all);

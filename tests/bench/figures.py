@@ -27,11 +27,12 @@ import rabbitmq
 Result = dict[str, float]
 Rounds = list[dict[str, Result]]  # the results of each round, by client
 
-PEER, BATCHED_PEER, POOL, WORKER = "rabbitmq-c", "batched rabbitmq-c", "thread pool", "worker"
+PEER, BATCHED_PEER, WORKER = "rabbitmq-c", "batched rabbitmq-c", "worker"
+POOLS = {"thread pool": "consume-pool", "thread pool, queued": "consume-pool-queued"}
 APIS = {"Asio": "client", "blocking": "blocking", "loop_client": "loop"}
-PROGRAMS = {PEER: "rabbitmqc", BATCHED_PEER: "rabbitmqc", POOL: "client", **APIS}
-MODES = {BATCHED_PEER: "consume-batched", POOL: "consume-pool"}
-OWN_CLIENTS = [*APIS, POOL, WORKER]
+PROGRAMS = {PEER: "rabbitmqc", BATCHED_PEER: "rabbitmqc", **dict.fromkeys(POOLS, "client"), **APIS}
+MODES = {BATCHED_PEER: "consume-batched", **POOLS}
+OWN_CLIENTS = [*APIS, *POOLS, WORKER]
 POOL_THREADS = 4
 METRICS = {"messages_per_s": "Messages per second",
            "broker_cpu_us_per_message": "The broker's CPU time per message, in µs",
@@ -42,7 +43,7 @@ COUNTS = {"quorum": {1: 400, 16: 4_000, 256: 15_000},
           "sink": {1: 4_000, 4: 12_000, 256: 60_000}}
 COUNT_MIN = 8 * handlers.STEP
 # The size and the messages of a run with large bodies.
-LARGE_BODIES = {"100 kB": (100_000, 10_000), "200 kB": (200_000, 5_000), "1 MB": (1_000_000, 1_500),
+LARGE_BODIES = {"100 kB": (100_000, 8_000), "200 kB": (200_000, 4_000), "1 MB": (1_000_000, 1_000),
                 "16 MB": (16_000_000, 160)}
 LARGE_IN_FLIGHT = 8
 CORES = [str(core) for core in sorted(os.sched_getaffinity(0))]
@@ -139,7 +140,7 @@ def baseline_of(client: str) -> str:
 def takes_part(client: str, target: SinkTarget | QueueTarget, task: measuring.Task) -> bool:
     consumes_queue = task.consumes and isinstance(target, QueueTarget)
     return bool({BATCHED_PEER: task.consumes and task.window > 1 and task.body == measuring.Task.body,
-                 POOL: consumes_queue and task.window >= POOL_THREADS,
+                 **dict.fromkeys(POOLS, consumes_queue and task.window >= POOL_THREADS),
                  WORKER: consumes_queue and not task.ack_delay_ms and not task.ca_file}.get(client, True))
 
 

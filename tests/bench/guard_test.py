@@ -4,7 +4,8 @@
     guard_test.py FOLDER
 
 FOLDER holds the built programs. The bounds are by PROGRAM:WORKLOAD, or PROGRAM:WORKLOAD:N with so
-many messages in flight; what has no bound is not counted. Instructions and system calls need valgrind and strace, and a
+many messages in flight; what has no bound is not counted. Page faults are the most at any of
+LARGE_BODIES. Instructions and system calls need valgrind and strace, and a
 kernel that lets them trace; without them the test skips those counts and says so.
 """
 
@@ -16,6 +17,8 @@ import sys
 import measuring
 
 SKIPPED = 77
+# Messages by size. A run may need a few more blocks than another, which must not reach the bound.
+LARGE_BODIES = {100_000: 2_000, 200_000: 2_000, 1_000_000: 4_000}
 
 
 def counts(bench, mode, limits, tools):
@@ -36,6 +39,9 @@ def counts(bench, mode, limits, tools):
         frozen = dataclasses.replace(bench, preload=f"{bench.folder}/libfrozen_clock.so")
         task = measuring.Task(workload, 24_000, window=int(*in_flight))
         result["instructions"] = measuring.instructions(frozen, program, task, new_end)
+    if "page_faults" in limits:
+        tasks = [measuring.Task(workload, count, size, int(*in_flight)) for size, count in LARGE_BODIES.items()]
+        result["page_faults"] = max(measuring.page_faults(bench, program, task, new_end) for task in tasks)
     return result
 
 
