@@ -134,7 +134,8 @@ class consumer {
     /// else to stderr. Returns after `client::request_stop`, `cancel` or a `close`, and leaves
     /// closing to the caller, so `on_drain` and `drain_timeout` have no effect.
     ///
-    /// Several threads may call it at once. The options of the consumer's first call hold for good.
+    /// Several threads may call it at once. The options of the first call apply to all later calls
+    /// on this consumer.
     /// *Errors*: throws if the consumer ends for another reason, and if `concurrency` is not 1.
     template <std::invocable<const delivery&> Handler>
     void run(Handler&& handler, const run_options& options = {}) const {
@@ -143,13 +144,15 @@ class consumer {
         run_function(std::ref(handler), options);
     }
 
-    /// Acknowledges a delivery. Like the next four it never waits.
+    /// Acknowledges a delivery. Acks, nacks and rejects never wait.
     settle_result ack(delivery_id which) const;
     /// Also acknowledges all earlier deliveries, except those that `run` is about to requeue.
     settle_result ack_up_to(delivery_id which) const;
     /// With `requeue` the message comes again at once. For retries with pauses, use `run`.
     settle_result nack(delivery_id which, bool requeue) const;
-    /// Like `nack`, for the same deliveries as `ack_up_to`.
+    /// Like `nack`, for the same deliveries as `ack_up_to`. Do not requeue a failed batch at once:
+    /// that can use up RabbitMQ 4's delivery limit within seconds, and a quorum queue then discards
+    /// or dead-letters the messages. Keep the batch, and retry the work.
     settle_result nack_up_to(delivery_id last, bool requeue) const;
     settle_result reject(delivery_id which, bool requeue) const;
 

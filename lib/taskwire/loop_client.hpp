@@ -190,15 +190,18 @@ class loop_client {
     void set_prefetch(consumer_id consumer, std::uint16_t count,
                       callback<const failure&> on_done = {});
 
-    /// Acknowledges a delivery. Like the next four it ignores a delivery that is settled, or that
-    /// the broker has taken back. The delivery of another client is reported to `on_error`.
+    /// Acknowledges a delivery. All calls that settle a delivery ignore one that is already
+    /// settled, or that the broker has taken back. The delivery of another client is reported to
+    /// `on_error`.
     void ack(delivery_id message);
     /// Also acknowledges all earlier deliveries of the same consumer, except those that
     /// `loop_options::on_throw` is about to requeue.
     void ack_up_to(delivery_id message);
     /// Returns a delivery to its queue, or else discards or dead-letters it.
     void nack(delivery_id message, bool requeue);
-    /// Like `nack`, for the same deliveries as `ack_up_to`.
+    /// Like `nack`, for the same deliveries as `ack_up_to`. Do not requeue a failed batch at once:
+    /// that can use up RabbitMQ 4's delivery limit within seconds, and a quorum queue then discards
+    /// or dead-letters the messages. Keep the batch, and retry the work.
     void nack_up_to(delivery_id message, bool requeue);
     /// Like `nack`, but sends basic.reject.
     void reject(delivery_id message, bool requeue);
