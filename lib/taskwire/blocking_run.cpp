@@ -117,8 +117,9 @@ class consumer::runner {
             warn(detail::late_handler_warning);
     }
 
-    /// Returns the end of this thread's pause. It may have to wait for the broker to say whether
-    /// the queue is a stream; a stop does not end that wait, or a close could overtake the reject.
+    /// Returns the time at which this thread's pause ends. The call may wait to learn from the
+    /// broker whether the queue is a stream. A stop does not end that wait, because a close could
+    /// then overtake the reject.
     time_point settle_failure(const delivery& message, const std::string& cause) {
         const auto warning = describe(detail::failure_with(errc::handler_failed, cause));
         std::string unlogged_line;
@@ -162,7 +163,7 @@ class consumer::runner {
     }
 
     const consumer source_;   ///< a copy, because the caller's handle may be destroyed meanwhile
-    bool has_failed_ = false; ///< for its last delivery
+    bool has_failed_ = false; ///< the handler threw for this thread's last delivery
 };
 
 void consumer::run_function(const std::function<void(const delivery&)>& handler,

@@ -33,8 +33,8 @@ std::string_view name_of(detail::name_tag, on_throw value);
 enum class on_drain {
     /// All that the broker has sent. With `on_close::keep_order`, those that have arrived.
     finish_received,
-    /// Those whose handler has started. The others go back at once, or with `on_close::keep_order`
-    /// at the close. With `no_ack` they cannot, and are handled.
+    /// Those whose handler has started. The others are requeued at once, or at the close with
+    /// `on_close::keep_order`. A `no_ack` consumer cannot requeue, so it handles them all.
     finish_started,
 };
 /// The enumerator's name, for `to_string` and `operator<<`.

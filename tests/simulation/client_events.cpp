@@ -107,7 +107,7 @@ worker* client::find_worker(member_id id) {
     return found == workers_.end() ? nullptr : &*found;
 }
 
-/// A failed request ends its channel, whose end is reported apart.
+/// A failed request closes its channel. A separate event reports that close.
 void client::on_answer(proto::request_id request, proto::channel_id channel,
                        const taskwire::failure& fault, std::string_view arguments, time_point now) {
     const auto found = std::ranges::find(asked_, request, &asked::request);

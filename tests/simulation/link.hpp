@@ -69,7 +69,7 @@ struct meant_ack {
     std::uint64_t count = 0;
     /// Consecutive acknowledgements may share a frame if they have the same group, other than 0.
     std::uint64_t merge_group = 0;
-    bool is_of_close = false; ///< not the application has sent it, but its close
+    bool is_of_close = false; ///< sent by a close, not by the application
     /// The end of its `ack_delay`. Consecutive acknowledgements with one may change their order.
     time_point deadline = never;
     std::uint64_t tag = 0; ///< of a delayed one

@@ -6,7 +6,8 @@
 namespace taskwire::simulation {
 namespace {
 
-/// Each minimum is at least six standard deviations of 10,000 seeds below the usual share.
+/// In a run of 10,000 seeds, each minimum is at least six standard deviations below the usual
+/// share.
 constexpr auto rule_table = std::to_array<counted_rule>({
     {"no publisher resumes before its bindings", 55},
     {"a silent queue delays only its own consumers", 7},

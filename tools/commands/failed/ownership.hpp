@@ -10,7 +10,8 @@ namespace taskwire::tools::failed {
 
 /// Decides which messages of a shared failed queue a command leaves alone. A task that has failed
 /// in the worker of another queue is always skipped. Dead letters of other queues are skipped if
-/// one of the first messages is QUEUE's. If none is, the user means to take another queue's.
+/// one of the first messages is QUEUE's. Otherwise the command takes them, assuming that the user
+/// wants another queue's dead letters.
 class ownership {
   public:
     /// The sample is the first `sample_size` messages. With 0, no dead letter is skipped.

@@ -279,9 +279,9 @@ asio::awaitable<std::vector<audit::rung>> audit::find_unused(std::string queue) 
     co_return result;
 }
 
-/// Returns why a task may be lost with the rungs; "" if none can be. No broker deletes a quorum
-/// queue only if it is empty, and none counts the tasks whose time is over but which QUEUE has not
-/// taken. They would be in QUEUE by now if it is there, and has room.
+/// Returns why deleting the `unused` retry queues could lose a task; "" if it cannot. RabbitMQ has
+/// no delete-if-empty for quorum queues, and does not count tasks that are due but that QUEUE has
+/// not accepted. If QUEUE exists and has room, those tasks have reached it by now.
 asio::awaitable<std::string> audit::find_obstacle(std::string queue, std::vector<rung> unused) {
     const queue_answer work = co_await survey(control_, queue);
     if (std::holds_alternative<no_such_queue>(work))

@@ -138,7 +138,8 @@ void worker::on_channel_shortage(const error& refusal) {
         what.problem += ", so two of its slots share one";
         driver_.call(&scheduling::scheduler::on_deadline);
     } else if (limit + (options_.fetches_on_demand() ? 0 : 1) < needed) { // see lend_channel
-        if (lifecycle_.is(phase::working)) // a drain would wait for copies that get no channel
+        // Stop instead of draining: no channel is left to publish retries, so a drain would hang.
+        if (lifecycle_.is(phase::working))
             lifecycle_.stop(clock::now());
         const advice fatal{what.problem, "use fewer --jobs or queues; " + what.remedy,
                            exit_code::configuration};

@@ -61,7 +61,7 @@ class redrawn_line {
     /// Lets one other program redraw a line of its own with carriage returns. While such a line is
     /// unfinished, it takes the place of ours, and forward() adds no newline to it.
     void lend() { is_lent_ = enabled_; }
-    /// Ends that, and the other program's unfinished line.
+    /// Undoes lend(), and ends the other program's unfinished line.
     void reclaim();
 
     /// Removes the line, until the next update().

@@ -112,7 +112,8 @@ asio::awaitable<void> connection_pool::connect_or_share(purpose use, sharing rul
     slot& own_slot = slot_of(use);
     const bool retries_by_itself =
         recovery != nullptr && recovery->recovery.start_for != std::chrono::milliseconds::zero();
-    // With an open connection, the alternative to a retry is not to fail, but to share it.
+    // Retry even with --reconnect no if a connection is open: giving up would not end the program,
+    // but make it share that connection.
     const bool retries_hang_ups = !retries_by_itself && (!fails_at_once_ || find_host(use));
     wake_up pause(strand_);
     for (int count = 1;; ++count) {

@@ -31,7 +31,8 @@ class hang_up_retries {
   private:
     static constexpr std::chrono::seconds time_max{1};
 
-    /// The system's codes come from a TLS handshake, and 320 from a node that is being drained.
+    /// The socket errors occur in a TLS handshake. A node that is being drained sends
+    /// connection_forced.
     static bool is_hang_up(std::error_code fault) {
         return fault == errc::connection_lost || fault == asio::error::eof ||
                fault == asio::error::connection_reset || fault == asio::error::broken_pipe ||

@@ -209,7 +209,8 @@ asio::awaitable<void> bind_queue(client on, std::string queue, std::vector<bindi
 
 namespace {
 
-/// `unproven` has the counts of the declaration if it was their proof that has failed.
+/// If `fault` comes from the basic.get that verifies a count of zero, `unproven` has the counts
+/// that the declaration returned.
 queue_answer explain(const error& fault, const std::string& queue,
                      const std::optional<queue_counts>& unproven, const connect_options& to) {
     const bool is_zero = unproven.has_value();

@@ -34,7 +34,8 @@ std::vector<std::string> source_queues_of(const delivery& message) {
     return queues;
 }
 
-/// The earliest death counts. But an expiry that another death follows was only a delay.
+/// Uses the earliest death, but skips an expiry that was followed by another death, because that
+/// expiry only delayed the message.
 task_origin origin_before_death(const delivery& message) {
     std::vector<death_record> deaths = deaths_in_sources(message);
     while (deaths.size() > 1 && deaths.back().reason == "expired")

@@ -66,7 +66,7 @@ class queue_reader {
     bool is_full() const;
     /// From now on it holds as many as there are; after read_all_in_parts(), it stops instead.
     void hold_all() { (is_in_parts_ ? has_stopped_ : must_hold_all_) = true; }
-    /// While this is on, it is full only with held_count_max messages, whatever their size.
+    /// While this is on, the reader holds up to held_count_max messages, whatever their size.
     void look_ahead(bool is_on) { is_looking_ahead_ = is_on; }
     /// Lifts the limit, and holds at most half of the messages, so that the queue never looks
     /// empty.

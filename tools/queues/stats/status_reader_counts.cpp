@@ -22,7 +22,7 @@ bool is_vouched_for(const queue_status& status) {
            });
 }
 
-/// `is_doubtful` decides for rigor::usual.
+/// With rigor::usual, a count of zero is verified only if `is_doubtful`.
 proof proof_for(rigor effort, bool is_doubtful) {
     const bool is_needed = effort == rigor::usual ? is_doubtful : effort != rigor::light;
     return is_needed ? proof::without_consumers : proof::none;

@@ -31,8 +31,8 @@ struct reply_queues::entry : address {
         if (channel)
             std::exchange(channel, nullptr)->release();
     }
-    /// The broker may still believe in the consumer of a lost connection, and would give it every
-    /// second reply. So each subscription outranks the earlier ones.
+    /// The broker may still have the consumer of a lost connection, and would give it every
+    /// second reply. So each subscription has a higher priority than the earlier ones.
     consumer_request next_subscription() {
         consumer_request result{name, reply_consuming};
         if (const std::int32_t priority = subscription_count++; priority > 0)

@@ -33,7 +33,7 @@ void end_member(Members& members, member_id id, const failure& fault) {
 
 } // namespace
 
-/// An action may cause an event at once. Its actions then follow those that are already due.
+/// Executing an action can queue further actions, which run after those that are already queued.
 void client_core::execute_actions() {
     const auto self = shared_from_this(); // a completion may drop the last handle
     while (auto action = restoration_.poll())

@@ -79,7 +79,8 @@ class client_core : public std::enable_shared_from_this<client_core> {
 
     /// Ends the pause of recovery, if there is one.
     void retry_now();
-    /// Goes to the next host if it is connected to `host`, which another client has found silent.
+    /// Reconnects to the next host if this client is connected to `host`. Call it when another
+    /// client gets no confirms from that host.
     void leave_host(std::string_view host);
     void close(operation_id operation, close_callback done);
     /// The `close_outcome` of the last connection.

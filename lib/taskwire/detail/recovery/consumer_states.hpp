@@ -14,10 +14,10 @@ namespace taskwire::detail {
 /// Where a consumer stands in the `restoration` of its client.
 enum class consumer_state : std::uint8_t {
     detached, ///< waits for the first pass of a connection
-    away,     ///< the same, but its unavailable queue has cost the last connection: it is put off
+    away,     ///< its unavailable queue caused the last disconnect, so the first pass skips it
     due,      ///< this pass starts it, in its turn
     starting, ///< this pass awaits the broker's answer
-    watched,  ///< the same, but only for a while, since its queue may be silent
+    watched,  ///< like `starting`, but with a time limit, because its queue may be silent
     overdue,  ///< the pass has gone on without the answer, which still counts
     orphaned, ///< the broker has deleted its queue, which this pass declares again
     put_off,  ///< waits for the next pass

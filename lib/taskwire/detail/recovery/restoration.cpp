@@ -129,10 +129,10 @@ void restoration::release(proto::channel_id channel) {
         push(restoration_action::close_channel{channel});
 }
 
-/// Disconnects if the connection is to blame for a request that timed out. One that opens no
-/// channel is useless, even if its heartbeats go on: RabbitMQ's can wait for a lost node. A blocked
-/// one is not to blame. In the first pass, other hosts may also know more about a queue; when all
-/// have been tried, and later, a slow queue fails only its own request.
+/// Disconnects, and returns true, if a request has timed out and another connection may do better.
+/// A connection that cannot open a channel is useless even if it sends heartbeats, as when RabbitMQ
+/// waits for a lost node. After the first pass, an alarm excuses that timeout. A slow queue causes
+/// a disconnect only in the first pass, and only until every host has been tried.
 bool restoration::leaves_connection(const failure& fault, responder asked) {
     if (fault.code != errc::request_timed_out)
         return false;
@@ -195,7 +195,7 @@ void restoration::end_pass(time_point now) {
     advance(proto::recovery_event::replayed{is_complete}, now);
 }
 
-/// After `recovered`, the report collects what becomes of the refused, for `completed`.
+/// After `recovered`, the report collects the results of the retries, for `completed`.
 void restoration::follow(const proto::recovery_action::done& action, time_point now) {
     last_fault_ = {};
     interrupted_pass_count_ = 0;

@@ -78,7 +78,8 @@ class restoration {
                               time_point now);
     void on_consumer_channel(member_id id, proto::channel_id channel, const failure& fault,
                              time_point now);
-    /// `was_no_stream`: it was refused only for an offset, which it will not name again.
+    /// `was_no_stream` means that the broker refused only the stream offset, which the consumer's
+    /// next attempt omits.
     void on_consumer_answer(member_id id, proto::channel_id channel, const failure& fault,
                             bool was_no_stream, time_point now);
 
@@ -193,7 +194,7 @@ class restoration {
     // the connection and its pass
     const proto::connection* connection_ = nullptr;
     silence silence_ = silence::none;
-    bool is_cause_left_out_ = false; ///< of the loss that is about to be reported
+    bool is_cause_left_out_ = false; ///< the request that caused this loss will not be repeated
     proto::recovery_action::replay pass_;
     phase phase_ = phase::none;
     step step_;

@@ -86,7 +86,7 @@ struct warn_of_unguarded {
     std::string exchange;
     bool has_failed = false; ///< the broker has failed on that exchange
 };
-/// Replays keep losing their connections. They give nothing up, but never finish either.
+/// Several recoveries in a row have lost their connection before they finished.
 struct warn_of_interruptions {
     close_reason reason;
 };

@@ -35,7 +35,8 @@ bool has_silent_consumer(consumer_states& consumers, const proto::connection& co
 
 // --- members come and go
 
-/// If not, a member waits until the first pass has restored the topology.
+/// True if a member can get a channel now. Otherwise it waits until the first pass has restored the
+/// topology.
 bool restoration::takes_members() const {
     return is_connected() && (phase_ != phase::topology || recovery_.is_established());
 }
@@ -232,8 +233,8 @@ void restoration::on_consumer_answer(member_id id, proto::channel_id channel, co
     }
 }
 
-/// What the broker refuses for a while costs no consumer that was there before. Nor does a recorded
-/// queue that the broker has deleted during the pass.
+/// A consumer that is being restored survives a temporary refusal, except in the last pass. It also
+/// survives if the broker deletes its recorded queue during the pass.
 void restoration::on_restored_answer(consumer& entry, const failure& fault, bool was_no_stream) {
     const close_reason reason = reason_of(fault);
     if (entry.is_closed)
@@ -248,7 +249,7 @@ void restoration::on_restored_answer(consumer& entry, const failure& fault, bool
         conclude(entry, fault, true);
 }
 
-/// The next pass handles a refusal that may pass, and declares a missing queue.
+/// The next pass handles a temporary refusal, and declares a missing queue.
 void restoration::on_overdue_answer(consumer& entry, const failure& fault, bool was_no_stream,
                                     time_point now) {
     const close_reason reason = reason_of(fault);
@@ -264,9 +265,11 @@ void restoration::on_overdue_answer(consumer& entry, const failure& fault, bool 
         conclude(entry, fault, true);
 }
 
-/// The broker has closed the connection for this consumer. It does not start on the next one, or
-/// starts late if its queue is only away. A consumer that was there before has one such end; one
-/// that a program opens anew each time counts as a failed attempt.
+/// Starting this consumer made the broker close the connection. The consumer ends, unless it has
+/// run before and its queue is only unavailable; then a later pass, if one is left, starts it.
+/// Ending a consumer that has run before removes the cause, so the client reconnects at once. For a
+/// new consumer, the loss counts as a failed attempt, because the program may open it again on each
+/// connection.
 void restoration::on_fatal_answer(consumer& entry, const failure& fault) {
     if (entry.is_closed)
         return;
@@ -284,7 +287,7 @@ void restoration::put_off(consumer& entry, const close_reason& reason) {
     report_refusal(entry, reason);
 }
 
-/// Only `recovered` lists these.
+/// Only the `recovered` event lists temporary refusals, so later passes record none.
 void restoration::report_refusal(const consumer& entry, const close_reason& reason) {
     if (!entry.is_closed && !recovery_.is_established())
         report_.refused_for_now.push_back(consume_failure(entry.queue, reason));

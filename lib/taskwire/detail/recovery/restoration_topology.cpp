@@ -71,7 +71,7 @@ void restoration::send_step(proto::channel_id channel, time_point now) {
 void restoration::on_step_channel(proto::channel_id channel, const failure& fault, time_point now) {
     if (!is_connected())
         return;
-    if (fault.code == errc::channels_exhausted) // by members, which live on
+    if (fault.code == errc::channels_exhausted) // members hold all channels, and keep them
         topology_.step_failed(reason_of(fault));
     else if (fault)
         return push(restoration_action::disconnect{});
@@ -137,8 +137,8 @@ void restoration::on_silent_declaration(time_point now) {
     send_step({}, now);
 }
 
-/// True unless the declaration shows another kind of queue, or a request times out sooner anyway.
-/// If a replicated queue does not answer, the host may be at fault.
+/// True if the queue may be a durable classic one, and `request_timeout_` exceeds `answer_time`.
+/// Replicated queues do not count: if one does not answer, the connected host may be at fault.
 bool restoration::may_be_silent(const std::optional<spec::queue::declare>& queue) const {
     if (request_timeout_ <= answer_time)
         return false;

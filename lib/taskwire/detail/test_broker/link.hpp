@@ -32,7 +32,8 @@ class link {
                       std::string_view content = {});
     void send_heartbeat();
 
-    /// Passes a point of a sweep, and cuts the link if it is the chosen one. Returns `is_up`.
+    /// A fault-injection point: drops the connection if this run of the sweep fails here. Returns
+    /// `is_up`.
     bool survives(std::string_view moment, method_id method);
     /// Nothing more is sent or received. The client can still read what was sent before.
     void cut() { is_up_ = false; }

@@ -67,7 +67,7 @@ void warn_of_late_option(const std::vector<std::string>& arguments, worker_optio
     const auto dashes = std::ranges::find(arguments, "--");
     for (auto word = arguments.end() - std::ssize(options.command); word < dashes; ++word) {
         if (word->substr(word->rfind('/') + 1).starts_with("taskwire"))
-            return; // the rest is meant for that one
+            return; // the remaining options belong to that nested taskwire command
         const std::string name = word->substr(0, word->find('='));
         if (std::ranges::count(distinctive, name) > 0) {
             options.shared.warnings.push_back(
