@@ -96,7 +96,7 @@ class connection {
     void received(std::size_t size, time_point now);
     void on_deadline(time_point now);
     void on_lost(std::error_code why);
-    /// The owner reads nothing from now on, or reads again. In between the peer is not late.
+    /// While reading is off, the deadlines for the peer's heartbeats and replies are suspended.
     void set_reading(bool on, time_point now) { deadlines_.set_reading(on, now); }
 
     // do

@@ -167,7 +167,7 @@ class publish_window {
 
   private:
     static constexpr ticket none = ~ticket{0};
-    /// No broker has a lower limit in practice.
+    /// Bodies up to this size fit any broker's `max_message_size`.
     static constexpr std::size_t safe_size_min = 4096;
 
     enum class place : std::uint8_t {

@@ -123,7 +123,7 @@ class session final : public connection_core, public std::enable_shared_from_thi
         return false;
     }
 
-    /// While anybody holds the input up, nothing is read, and the peer is not late.
+    /// While any consumer holds the input up, nothing is read, and the peer has no deadlines.
     void hold_input_up(bool on);
     bool is_reading() const { return input_holders_ == 0; }
 
