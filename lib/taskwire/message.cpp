@@ -33,8 +33,8 @@ bool has_properties(const proto::content& message) {
 }
 
 /// Null if the body is small enough to share the block of the names and properties.
-std::unique_ptr<detail::pooled_body> separate_body(const proto::content& message,
-                                                   const detail::body_pool& pool) {
+detail::pooled_body::pointer separate_body(const proto::content& message,
+                                           const detail::body_pool& pool) {
     const auto size = message.body.size();
     if (auto* const memory = message.body_memory;
         memory != nullptr && memory->size() == size && proto::block_pool::suits(*memory, size))
@@ -91,7 +91,7 @@ void delivery::keep(std::string_view consumer_tag, std::string_view exchange,
     append(routing_key);
     append(message.property_list);
     address_ = bytes_.get();
-    body_address_ = body_ ? body_->block().data() : to;
+    body_address_ = body_ ? body_->block.data() : to;
     append(body);
 }
 

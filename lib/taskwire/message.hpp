@@ -117,9 +117,9 @@ class TASKWIRE_OWNER delivery {
     }
     std::string_view part(std::size_t at, std::size_t size) const { return {address_ + at, size}; }
 
-    std::unique_ptr<char[]> bytes_; ///< consumer tag, exchange, routing key, properties, body
-    std::unique_ptr<detail::pooled_body> body_; ///< the body, unless it is in `bytes_`
-    const char* address_ = nullptr; ///< of `bytes_`; a move leaves it, and the next, in place
+    std::unique_ptr<char[]> bytes_;     ///< consumer tag, exchange, routing key, properties, body
+    detail::pooled_body::pointer body_; ///< the body, unless it is in `bytes_`
+    const char* address_ = nullptr;     ///< of `bytes_`; a move leaves it, and the next, in place
     const char* body_address_ = nullptr;
     std::size_t body_size_ = 0;
     std::uint32_t property_list_size_ = 0;

@@ -5,6 +5,17 @@
 
 namespace taskwire::proto {
 
+/// False unless the last queued frame is a marked basic.ack of the same consumer.
+TASKWIRE_INLINE bool connection::extend_marked_ack(ack_source source, std::uint64_t delivery_tag) {
+    char* const ack_end = output_.marked_end();
+    if (ack_end == nullptr || source != marked_ack_)
+        return false;
+    const spec::basic::ack merged{.delivery_tag = delivery_tag, .multiple = true};
+    const auto size = wire::measure(merged).size;
+    put_method(ack_end - size - method_frame_overhead, source.channel, merged, size);
+    return true;
+}
+
 /// `multiple` covers every lower tag that the broker still has. The ledger has the same tags,
 /// unless settlements are held back, are delayed or may be rolled back. The broker splits a frame
 /// by consumer and by get, so only those of one consumer are merged, and count as one pending
@@ -72,17 +83,6 @@ void connection::release_acks_due_by(time_point deadline) {
 void connection::mark_ack(ack_source source) {
     output_.mark();
     marked_ack_ = source;
-}
-
-/// False unless the last queued frame is a marked basic.ack of the same consumer.
-bool connection::extend_marked_ack(ack_source source, std::uint64_t delivery_tag) {
-    char* const ack_end = output_.marked_end();
-    if (ack_end == nullptr || source != marked_ack_)
-        return false;
-    const spec::basic::ack merged{.delivery_tag = delivery_tag, .multiple = true};
-    const auto size = wire::measure(merged).size;
-    put_method(ack_end - size - method_frame_overhead, source.channel, merged, size);
-    return true;
 }
 
 } // namespace taskwire::proto

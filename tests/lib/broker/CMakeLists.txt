@@ -26,7 +26,9 @@ if(TARGET taskwire_client)
     )
     target_compile_definitions(broker_test PRIVATE TASKWIRE_BROKER_SH="${broker_sh}")
     target_link_libraries(broker_test PRIVATE taskwire_test_main taskwire_scripted_server)
-    foreach(suite IN ITEMS consume handler publish rpc topology)
+    taskwire_add_test(broker.handler default BROKER EVERY_VERSION THREADED
+        COMMAND broker_test --test-suite=handler)
+    foreach(suite IN ITEMS consume publish rpc topology)
         taskwire_add_test(broker.${suite} default BROKER EVERY_VERSION
             COMMAND broker_test --test-suite=${suite})
     endforeach()

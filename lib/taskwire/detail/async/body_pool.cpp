@@ -8,9 +8,8 @@
 #include <vector>
 
 #if defined(__ELF__)
-// NOLINTNEXTLINE: the sanitizer's own name
 extern "C" [[gnu::weak, gnu::visibility("default")]] int
-__asan_address_is_poisoned(const volatile void* address);
+__asan_address_is_poisoned(const volatile void*); // NOLINT(bugprone-reserved-identifier)
 #endif
 
 namespace taskwire::detail {
@@ -44,20 +43,21 @@ void return_to_kernel([[maybe_unused]] std::vector<proto::byte_buffer> blocks) {
 
 } // namespace
 
-pooled_body::~pooled_body() {
-    if (const auto pool = pool_.lock())
-        pool->give_back(std::move(block_));
+void pooled_body::recycler::operator()(pooled_body* body) const noexcept {
+    const std::unique_ptr<pooled_body> owner{body};
+    if (const auto home = body->pool.lock())
+        home->give_back(std::move(body->block));
 }
 
 /// AddressSanitizer finds a view that outlives its delivery only if the memory is freed.
 body_pool::body_pool(std::size_t spare_bytes_max)
     : blocks_(std::make_shared<proto::block_pool>(has_address_sanitizer() ? 0 : spare_bytes_max)) {}
 
-std::unique_ptr<pooled_body> body_pool::adopt(proto::byte_buffer block) const {
-    return std::make_unique<pooled_body>(std::move(block), blocks_);
+pooled_body::pointer body_pool::adopt(proto::byte_buffer block) const {
+    return pooled_body::pointer{new pooled_body{std::move(block), blocks_}};
 }
 
-std::unique_ptr<pooled_body> body_pool::copy(std::string_view body) const {
+pooled_body::pointer body_pool::copy(std::string_view body) const {
     auto block = blocks_ ? blocks_->take(body.size()) : proto::byte_buffer{};
     block.append(body);
     return adopt(std::move(block));

@@ -10,21 +10,16 @@
 
 namespace taskwire::detail {
 
-/// A large body whose memory returns to its pool. It may outlive the pool, and any thread may
-/// destroy it.
-class pooled_body {
-  public:
-    pooled_body(proto::byte_buffer block, std::weak_ptr<proto::block_pool> pool)
-        : block_(std::move(block)), pool_(std::move(pool)) {}
-    pooled_body(const pooled_body&) = delete;
-    pooled_body& operator=(const pooled_body&) = delete;
-    ~pooled_body();
+/// A large body, and the pool to which its memory returns.
+struct pooled_body {
+    struct recycler {
+        void operator()(pooled_body* body) const noexcept;
+    };
+    /// It may outlive the pool, and any thread may destroy it.
+    using pointer = std::unique_ptr<pooled_body, recycler>;
 
-    proto::byte_buffer& block() { return block_; }
-
-  private:
-    proto::byte_buffer block_;
-    std::weak_ptr<proto::block_pool> pool_;
+    proto::byte_buffer block;
+    std::weak_ptr<proto::block_pool> pool;
 };
 
 /// The memory that a client recycles for large bodies, in both directions.
@@ -41,8 +36,8 @@ class body_pool {
 
     /// Null if it recycles nothing.
     proto::block_pool* blocks() const { return blocks_.get(); }
-    std::unique_ptr<pooled_body> adopt(proto::byte_buffer block) const;
-    std::unique_ptr<pooled_body> copy(std::string_view body) const;
+    pooled_body::pointer adopt(proto::byte_buffer block) const;
+    pooled_body::pointer copy(std::string_view body) const;
 
     /// When to call `trim`; `never` while no large bodies are passing.
     time_point schedule_trim() {

@@ -19,63 +19,67 @@ class call_queue::job {
         if (!queue_)
             return;
         const bool is_dropped = is_waiting_;
-        while (handler_ || (is_dropped && begin_call({})))
+        while (is_calling_ || (is_dropped && begin_call({}).has_value()))
             end_call(std::make_exception_ptr(std::runtime_error{"its executor has stopped"}));
     }
 
     /// For a handler that is a function.
     void operator()() {
         const auto deadline = now() + job_time_max;
-        for (bool has_time = true;
-             has_time && begin_call({.thread = std::this_thread::get_id()});) {
+        while (auto handler = begin_call({.thread = std::this_thread::get_id()})) {
             std::exception_ptr thrown;
-            auto start = deadline;
+            bool was_quick = false;
             try {
-                queue_->post_jobs(*handler_); // for the calls behind this one
-                start = now();
-                handler_->call_function(current().task, current().answer);
+                queue_->post_jobs(*handler); // for the calls behind this one
+                const auto start = now();
+                handler->call_function(current().task, current().answer);
+                was_quick = now() - start < quick_call_time;
             } catch (...) {
                 thrown = std::current_exception();
             }
-            const auto end = now();
-            has_time = end < deadline;
-            end_call(std::move(thrown), /*was_quick=*/end - start < quick_call_time);
+            handler.reset();
+            end_call(std::move(thrown), was_quick);
+            if (!was_quick || now() >= deadline)
+                return;
         }
     }
 
     /// For a handler that is a coroutine.
     static asio::awaitable<void> run(job self) {
         const auto cancellation = co_await asio::this_coro::cancellation_state;
-        if (!self.begin_call({.coroutine = cancellation.slot()}))
+        auto handler = self.begin_call({.coroutine = cancellation.slot()});
+        if (!handler)
             co_return;
         std::exception_ptr thrown;
         try {
-            co_await (*self.handler_)(self.current().task, self.current().answer);
+            co_await (*handler)(self.current().task, self.current().answer);
         } catch (...) {
             thrown = std::current_exception();
         }
+        handler.reset();
         self.end_call(std::move(thrown));
     }
 
   private:
     call& current() const { return queue_->calls_[number_]; }
 
-    bool begin_call(const caller& identity) {
+    /// Empty if no call is queued. The result keeps the program's object alive. It must be reset
+    /// before `end_call`, after which `consumer::run` may complete.
+    std::optional<any_handler> begin_call(const caller& identity) {
         const std::lock_guard lock{queue_->mutex_};
         if (std::exchange(is_waiting_, false))
             --queue_->waiting_job_count_;
         if (queue_->queued_.empty())
-            return false;
-        handler_ = *queue_->handler_;
+            return std::nullopt;
         number_ = queue_->queued_.front();
         queue_->queued_.pop_front();
         queue_->callers_[number_] = identity;
-        current().has_started = true;
-        return true;
+        current().has_started = is_calling_ = true;
+        return *queue_->handler_;
     }
 
     void end_call(std::exception_ptr thrown, bool was_quick = false) {
-        handler_.reset(); // `run` may complete now, and the program's object must not outlive that
+        is_calling_ = false;
         current().thrown = std::move(thrown);
         std::unique_lock lock{queue_->mutex_};
         queue_->are_calls_quick_ = was_quick;
@@ -83,9 +87,9 @@ class call_queue::job {
     }
 
     std::shared_ptr<call_queue> queue_;
-    std::optional<any_handler> handler_; ///< during a call
-    std::size_t number_ = 0;
+    std::size_t number_ = 0; ///< of its call
     bool is_waiting_ = true;
+    bool is_calling_ = false;
 };
 
 call_queue::call_queue(const any_handler& handler, std::size_t count,

@@ -92,14 +92,14 @@ class outgoing {
     const std::string& fault_text() const { return *text_; }
     std::string_view body() const {
         if (copy_)
-            return copy_->block().view();
+            return copy_->block.view();
         return text_ ? std::string_view{*text_}
                      : std::string_view{bytes_.get() + head_size_, body_size_};
     }
     /// The body, to be sent for the last time.
     offered_body last_body() {
         if (copy_)
-            return offered_body{std::move(copy_->block())};
+            return offered_body{std::move(copy_->block)};
         return text_ ? offered_body{std::move(*text_)} : offered_body{body()};
     }
 
@@ -114,7 +114,7 @@ class outgoing {
   private:
     std::unique_ptr<char[]> bytes_;     ///< the method's arguments, the property list, a small body
     std::unique_ptr<std::string> text_; ///< a large body that was given; or what is wrong
-    std::unique_ptr<pooled_body> copy_; ///< any other large body
+    pooled_body::pointer copy_;         ///< any other large body
     std::size_t method_size_ = 0;
     std::size_t head_size_ = 0; ///< of arguments and property list
     std::size_t body_size_ = 0;
