@@ -98,6 +98,22 @@ TEST_CASE("a large body is received into a spare block, however it is cut") {
     }
 }
 
+TEST_CASE("the block that a body outgrows goes to the pool") {
+    for (const std::size_t cut : {1000U, 200'000U}) {
+        proto::block_pool pool{10'000'000};
+        open_channel(32'768)
+            .client([&](world& w) {
+                w.machine.use_pool(pool);
+                const auto text = letters(1'500'000);
+                arrived whole;
+                feed(w, in_frames(text), cut, whole);
+                CHECK((whole.body == text));
+                CHECK(pool.clear().size() == 1);
+            })
+            .replay_once();
+    }
+}
+
 TEST_CASE("a frame is received where it stays once enough of it has come") {
     open_channel(32'768)
         .client([](world& w) {

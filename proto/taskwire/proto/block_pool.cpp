@@ -99,4 +99,12 @@ byte_buffer block_pool::remove(std::size_t index) {
     return block;
 }
 
+void grow_body(byte_buffer& body, std::size_t capacity, block_pool* pool) {
+    if (pool == nullptr || capacity <= body.capacity())
+        return body.reserve(capacity);
+    auto larger = pool->take(capacity);
+    larger.append(body.view());
+    pool->give_back(std::exchange(body, std::move(larger)));
+}
+
 } // namespace taskwire::proto

@@ -59,4 +59,7 @@ class block_pool {
     std::size_t stale_count_ = 0; ///< the first blocks, which were spare at the last `trim`
 };
 
+/// Like `body.reserve`. With a pool, the new block comes from there, and the old one goes there.
+void grow_body(byte_buffer& body, std::size_t capacity, block_pool* pool);
+
 } // namespace taskwire::proto

@@ -48,9 +48,9 @@ class bulk_frame {
     }
 
     /// Grows the body's memory to `capacity` bytes and adds `part`, which was received elsewhere.
-    void append(std::string_view part, std::size_t capacity) {
+    void append(std::string_view part, std::size_t capacity, block_pool* pool = nullptr) {
         assert(!is_offered() && part.size() <= missing_);
-        body_.reserve(capacity);
+        grow_body(body_, capacity, pool);
         body_.append(part);
         missing_ -= part.size();
     }

@@ -78,7 +78,7 @@ reply_code assembly::add_header(std::string_view payload, const connection_optio
     return {};
 }
 
-reply_code assembly::add_body(std::string_view payload) {
+reply_code assembly::add_body(std::string_view payload, block_pool* pool) {
     assert(active_ && received_ <= body_size_);
     if (!header_seen_)
         return reply_code::unexpected_frame;
@@ -90,7 +90,7 @@ reply_code assembly::add_body(std::string_view payload) {
         message_.body_memory = nullptr; // an empty frame before it has made one
         return {};
     }
-    body_owned_.reserve(room_for(body_owned_.size() + payload.size()));
+    grow_body(body_owned_, room_for(body_owned_.size() + payload.size()), pool);
     body_owned_.append(payload);
     note_own_body();
     return {};

@@ -39,7 +39,7 @@ class assembly {
 
     void begin(method_id method, std::string_view arguments);
     [[nodiscard]] reply_code add_header(std::string_view payload, const connection_options& limits);
-    [[nodiscard]] reply_code add_body(std::string_view payload);
+    [[nodiscard]] reply_code add_body(std::string_view payload, block_pool* pool = nullptr);
     /// True when header and whole body are there.
     bool complete() const { return header_seen_ && received_ == body_size_; }
     void end() { active_ = false; }

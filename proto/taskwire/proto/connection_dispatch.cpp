@@ -223,7 +223,7 @@ void connection::on_content_frame(const frame& in) {
         views_into_input(*where);
     const auto fault = in.type == frame_type::header
                            ? where->incoming.add_header(in.payload, options_)
-                           : where->incoming.add_body(in.payload);
+                           : where->incoming.add_body(in.payload, pool_);
     if (fault == reply_code::content_too_large)
         return too_large(*where);
     if (fault != reply_code{}) {

@@ -79,7 +79,8 @@ bool connection::continue_bulk() {
         if (const auto* where = bulk_receiver()) {
             const auto needed = bulk_.body().size() + here + (bulk_.missing() > here ? 1 : 0);
             const bool fits = needed <= bulk_.body().capacity();
-            bulk_.append(unread.substr(0, here), fits ? 0 : where->incoming.room_for(needed));
+            bulk_.append(unread.substr(0, here), fits ? 0 : where->incoming.room_for(needed),
+                         pool_);
         } else {
             bulk_.skip(here); // the rest of the frame passes through the input buffer
         }
