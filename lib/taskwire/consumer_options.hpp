@@ -89,7 +89,8 @@ struct consumer_options {
     /// An acknowledgement waits up to this long for others, so that one frame covers them all. They
     /// are sent earlier once they make up half of the prefetch, or 128 without a prefetch limit,
     /// and before any other frame of the channel. A crash or a lost connection repeats their
-    /// messages. It has no effect without `connect_options::merge_acks`.
+    /// messages. They count against the prefetch, so make that twice the number of concurrent
+    /// handlers. It has no effect without `connect_options::merge_acks`.
     std::chrono::milliseconds ack_delay{0};
 };
 

@@ -42,8 +42,8 @@ std::string_view name_of(detail::name_tag, on_drain value);
 
 /// The options of `consumer::run`.
 struct run_options {
-    /// Handlers at a time. A lower prefetch is raised to it; for a stream or an exclusive consumer
-    /// it is an error.
+    /// Handlers at a time. A lower prefetch is raised to it, or with an `ack_delay` to twice as
+    /// much; for a stream or an exclusive consumer it is an error.
     std::uint16_t concurrency = 1;
     taskwire::on_throw on_throw = taskwire::on_throw::requeue;
     /// Keeps a delivery that always fails from going round at full speed. It takes a handler's

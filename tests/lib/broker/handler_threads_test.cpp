@@ -50,6 +50,31 @@ TEST_SUITE("handler") {
         threads.join();
     }
 
+    TEST_CASE("the prefetch that run chooses has room for delayed acknowledgements") {
+        constexpr int count = 30;
+        mailbox finished;
+        mailbox go_on;
+        std::atomic<int> started_count = 0;
+        asio::thread_pool threads{4};
+        serving source;
+        const delivery_function handler = [&](const delivery&) {
+            if (const int number = ++started_count; number <= 3)
+                go_on.next();
+            else if (number == count)
+                finished.put("");
+        };
+        const auto subscriber = source.consume(source.queue, {.ack_delay = 1h});
+        subscriber.run(asio::bind_executor(threads, handler), {.concurrency = 4}, use_future);
+        take(subscriber.resume(use_future)); // completes when the new prefetch applies
+        source.fill(count);
+        finished.next();
+        for (int slow = 0; slow < 3; ++slow)
+            go_on.put("");
+        take(subscriber.drain(use_future));
+        CHECK(started_count == count);
+        threads.join();
+    }
+
     TEST_CASE("calls that have ended together are acknowledged in order, in shared frames") {
         constexpr int count = 64;
         constexpr std::uint64_t ack_size = 21;

@@ -36,6 +36,12 @@ const char* handler_pool::refusal() const {
     return nullptr;
 }
 
+/// Delayed acknowledgements can take up half of the prefetch.
+std::uint16_t handler_pool::raised_prefetch() const {
+    const int factor = consumer().options().ack_delay.count() > 0 ? 2 : 1;
+    return static_cast<std::uint16_t>(std::min(factor * options_.concurrency, 65'535));
+}
+
 void handler_pool::start(operation_id operation, close_callback done) {
     if (const char* why = refusal())
         return done(failure_with(make_error_code(asio::error::invalid_argument), why));
@@ -43,7 +49,7 @@ void handler_pool::start(operation_id operation, close_callback done) {
     done_ = std::move(done);
     consumer().run_by(weak_from_this());
     if (!consumer().prefetches(options_.concurrency)) // a refusal ends the consumer
-        consumer().set_prefetch(options_.concurrency, 0, [](const failure&) {});
+        consumer().set_prefetch(raised_prefetch(), 0, [](const failure&) {});
     loops_left_ = options_.concurrency;
     consumer().queue().push([self = shared_from_this()] { // no handler runs inside `run`
         const strand& home = self->consumer().get_strand();

@@ -56,6 +56,7 @@ class handler_pool : public std::enable_shared_from_this<handler_pool> {
     // handler_pool.cpp: the loops and their end
     consumer_core& consumer() const { return *from_.core(); }
     const char* refusal() const;
+    std::uint16_t raised_prefetch() const;
     asio::awaitable<void> loop(place& mine);
     bool may_start(delivery_id task) const;
     bool returns_unstarted() const;
