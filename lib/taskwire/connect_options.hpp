@@ -82,7 +82,7 @@ class connect_options {
 
     /// The memory of bodies of 16 KiB and more is kept for later ones, up to this many bytes. What
     /// stays unused for two seconds is freed. With 0, and under AddressSanitizer, none is kept.
-    std::size_t spare_bytes_max = std::size_t{64} << 20U;
+    std::size_t spare_bytes_max = std::size_t{128} << 20U;
 };
 
 } // namespace taskwire
