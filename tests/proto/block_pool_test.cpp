@@ -45,6 +45,16 @@ TEST_CASE("bodies of growing sizes do not fill the pool") {
     CHECK(capacities_of(pool.clear()) == capacities{30'000});
 }
 
+TEST_CASE("a growing body leaves only its smaller blocks in the pool") {
+    block_pool pool{100'000'000};
+    byte_buffer body;
+    body.append("start");
+    for (const std::size_t capacity : {8'000'000U, 16'000'000U, 32'000'000U})
+        grow_body(body, capacity, &pool);
+    CHECK(body.view() == "start");
+    CHECK(capacities_of(pool.clear()) == capacities{8'000'000});
+}
+
 TEST_CASE("a full pool keeps the newest blocks") {
     block_pool pool{100'000};
     use_blocks(pool, {20'000, 30'000, 40'000, 60'000, 100'001, 1'000});

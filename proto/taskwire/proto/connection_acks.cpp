@@ -19,7 +19,8 @@ TASKWIRE_INLINE bool connection::extend_marked_ack(ack_source source, std::uint6
 /// `multiple` covers every lower tag that the broker still has. The ledger has the same tags,
 /// unless settlements are held back, are delayed or may be rolled back. The broker splits a frame
 /// by consumer and by get, so only those of one consumer are merged, and count as one pending
-/// settlement. *Source*: RabbitMQ, rabbit_channel.erl, collect_acks and settle_acks.
+/// settlement.
+/// *Source*: RabbitMQ, rabbit_channel.erl, collect_acks and settle_acks.
 std::error_code connection::ack_merged(channel_id where, std::uint64_t delivery_tag) {
     channel* const target = find_usable(where);
     if (target == nullptr)

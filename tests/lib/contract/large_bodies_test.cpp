@@ -6,9 +6,8 @@
 
 #include "ledger.hpp"
 
-#if defined(__SANITIZE_ADDRESS__)
-#include <sanitizer/asan_interface.h>
-#endif
+// NOLINTNEXTLINE(bugprone-reserved-identifier): null without AddressSanitizer
+extern "C" [[gnu::weak]] int __asan_address_is_poisoned(const volatile void*);
 
 /// The memory that a client recycles. `bench-guard` counts the page faults that this saves.
 namespace taskwire::test {
@@ -21,14 +20,12 @@ std::string large_body(std::size_t number) {
 
 /// True if AddressSanitizer would report an access. Without it, true if the page is not resident.
 bool is_released(const char* address) {
-#if defined(__SANITIZE_ADDRESS__)
-    return __asan_address_is_poisoned(address) != 0;
-#else
+    if (&__asan_address_is_poisoned != nullptr)
+        return __asan_address_is_poisoned(address) != 0;
     const auto page_size = static_cast<std::size_t>(::sysconf(_SC_PAGESIZE));
     const char* const page = address - reinterpret_cast<std::uintptr_t>(address) % page_size;
     unsigned char residency = 0;
     return ::mincore(const_cast<char*>(page), 1, &residency) != 0 || (residency & 1U) == 0;
-#endif
 }
 
 TEST_SUITE("contract") {
@@ -70,9 +67,8 @@ TEST_SUITE("contract") {
         const char* const middle = &message.body()[500'000];
         CHECK_FALSE(is_released(middle));
         message = {};
-#if defined(__SANITIZE_ADDRESS__)
-        CHECK(is_released(middle)); // at once, so that a dangling view is found
-#endif
+        if (&__asan_address_is_poisoned != nullptr)
+            CHECK(is_released(middle)); // at once, so that a dangling view is found
         const auto deadline = std::chrono::steady_clock::now() + patience;
         while (!is_released(middle) && std::chrono::steady_clock::now() < deadline)
             std::this_thread::sleep_for(20ms); // the kernel has no event for this
