@@ -355,8 +355,10 @@ void conversation::note(const proto::any_event& event) {
         close_said_ || bytes_.close_sent() ||
         (machine_.queued_bytes() != 0 && (machine_.state() == proto::connection_state::closing ||
                                           std::holds_alternative<e::closed>(event)));
-    hold(machine_.state() != proto::connection_state::closing || close_said_,
-         "connection.close is queued before a violation is reported");
+    // The owner's own close has no code, and may first wait for a quorum queue's commit.
+    const bool is_violated =
+        machine_.state() == proto::connection_state::closing && machine_.reason_of({}).code;
+    hold(!is_violated || close_said_, "connection.close is queued before a violation is reported");
     was_open_ = was_open_ || std::holds_alternative<e::opened>(event);
     if (const auto* closed = std::get_if<e::closed>(&event))
         hold(closed->reason->code != errc::frame_too_large || !was_open_ || close_said_,
