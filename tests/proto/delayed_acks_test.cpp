@@ -69,6 +69,15 @@ TEST_CASE("delayed acknowledgements are not merged across an outstanding deliver
     talk.expect(merged_ack(2)).expect(single_ack(4)).replay_once();
 }
 
+TEST_CASE("no acknowledgement waits while an outstanding delivery is a whole prefetch behind") {
+    auto talk = four_with_prefetch(4);
+    talk.client(delayed_acks_of({4})).pass(10ms).expect(single_ack(4));
+    talk.server(delivery(5)).event(delivered(5)).client(delayed_acks_of({5})).expect(single_ack(5));
+    talk.client(delayed_acks_of({1, 2})).expect(merged_ack(2));
+    talk.server(delivery(6)).event(delivered(6)).client(delayed_acks_of({6}));
+    talk.pass(10ms).expect(single_ack(6)).replay_once();
+}
+
 TEST_CASE("a delayed acknowledgement cannot be repeated") {
     auto talk = four();
     talk.client(delayed_acks_of({1})).client([](world& w) {

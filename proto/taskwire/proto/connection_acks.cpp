@@ -4,6 +4,16 @@
 #include <cassert>
 
 namespace taskwire::proto {
+namespace {
+
+/// True if an outstanding delivery is a whole prefetch older than this one. It prevents merging,
+/// and a few like it would make every acknowledgement wait for its deadline.
+bool is_far_ahead(const channel& target, std::uint64_t delivery_tag) {
+    const auto prefetch = target.pending.prefetch();
+    return prefetch != 0 && delivery_tag - target.unacknowledged.settled_up_to() > prefetch;
+}
+
+} // namespace
 
 /// False unless the last queued frame is a marked basic.ack of the same consumer.
 TASKWIRE_INLINE bool connection::extend_marked_ack(ack_source source, std::uint64_t delivery_tag) {
@@ -42,7 +52,7 @@ std::error_code connection::ack_delayed(channel_id where, std::uint64_t delivery
                                         std::chrono::milliseconds delay, time_point now) {
     channel* const target = find_usable(where);
     const auto consumer = target == nullptr ? 0 : target->unacknowledged.consumer_of(delivery_tag);
-    if (consumer == 0 || !target->may_delay_acks())
+    if (consumer == 0 || !target->may_delay_acks() || is_far_ahead(*target, delivery_tag))
         return ack_merged(where, delivery_tag);
     if (!note_settlement())
         return errc::connection_closed;
