@@ -50,6 +50,35 @@ TEST_SUITE("handler") {
         threads.join();
     }
 
+    TEST_CASE("a job that shares its queued calls leaves another job for a free thread") {
+        constexpr int count = 8;
+        manual_context elsewhere;
+        serving source;
+        int started_count = 0;
+        bool has_slow_call_ended = false;
+        const delivery_function handler = [&](const delivery&) {
+            if (++started_count != count + 1)
+                return;
+            elsewhere.run_until([&] { return started_count == 2 * count; }); // as a free thread
+            has_slow_call_ended = true;
+        };
+        const auto subscriber = source.consume(source.queue, {.prefetch_count = 2 * count});
+        subscriber.run(asio::bind_executor(elsewhere, handler), {.concurrency = 2 * count},
+                       use_future);
+        source.fill(count);
+        elsewhere.run_until([&] { return started_count == count; }); // these calls are quick
+        elsewhere.restart();
+        elsewhere.poll();
+        source.fill(count);
+        const auto deadline = std::chrono::steady_clock::now() + patience;
+        while (take(source.near.read_counters(use_future)).delivered != std::uint64_t{2} * count)
+            REQUIRE(std::chrono::steady_clock::now() < deadline);
+        take(source.near.read_counters(use_future)); // the strand has queued their calls by now
+        elsewhere.restart();
+        elsewhere.run_until([&] { return has_slow_call_ended; });
+        take(subscriber.drain(use_future));
+    }
+
     TEST_CASE("the prefetch that run chooses has room for delayed acknowledgements") {
         constexpr int count = 30;
         mailbox finished;
