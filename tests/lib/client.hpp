@@ -49,13 +49,14 @@ bool is_ready(const std::future<Result>& which) {
     return which.wait_for(0s) == std::future_status::ready;
 }
 
-/// Short deadlines, so that a test notices an operation that hangs.
+/// A handshake that takes this long has ignored a test's shorter deadline.
+inline const auto default_handshake_timeout = connect_options{}.protocol.handshake_timeout;
+
+/// The close has a short deadline, because many servers of these tests do not answer it.
 inline connect_options options_for(std::uint16_t port) {
     connect_options result;
     result.endpoints = {{"127.0.0.1", port, false}};
     result.protocol.heartbeat = 0s;
-    result.protocol.handshake_timeout = 2s;
-    result.protocol.request_timeout = 2s;
     result.protocol.close_timeout = 300ms;
     return result;
 }

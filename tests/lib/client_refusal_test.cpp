@@ -234,7 +234,7 @@ TEST_SUITE("refusal") {
     }
 
     TEST_CASE("a queue about which no host answers does not keep the others waiting") {
-        recovering with{impatient()};
+        recovering with{with_short_request_timeout(impatient())};
         with.request(q::declare{.queue = "dead"}, q::declare_ok{"dead"});
         with.request(q::declare{.queue = "jobs"}, q::declare_ok{"jobs"});
         with.lose_and_reconnect();

@@ -101,7 +101,7 @@ TEST_SUITE("client") {
     }
 
     TEST_CASE("a broker that does not answer while all is restored is left for another attempt") {
-        recovering with;
+        recovering with{with_short_request_timeout()};
         with.request(q::declare{.queue = "kept"}, q::declare_ok{"kept"});
         const auto from = with.consume("jobs", 2);
         auto waiting = from.next(use_future);
@@ -133,7 +133,7 @@ TEST_SUITE("client") {
     }
 
     TEST_CASE("a connection that gives no channel any more is left, though it lives") {
-        recovering with;
+        recovering with{with_short_request_timeout()};
         const auto from = with.consume("jobs");
         auto opening = with.near.open_publisher({}, use_future);
         with.far.expect<ch::open>();
@@ -149,7 +149,7 @@ TEST_SUITE("client") {
     }
 
     TEST_CASE("an answer that waits for a queue costs who asked, and the connection goes on") {
-        recovering with;
+        recovering with{with_short_request_timeout()};
         const auto to = with.open_publisher();
         auto opening = with.near.open_consumer("jobs", {}, use_future);
         const auto channel = with.far.open_channel();

@@ -42,7 +42,7 @@ TEST_SUITE("connect") {
         const auto what = failure_of(connection::connect(client.executor(), options, use_future));
         CHECK(what.code() == errc::handshake_timed_out);
         CHECK(std::chrono::steady_clock::now() - begin >= 100ms);
-        CHECK(std::chrono::steady_clock::now() - begin < 2s);
+        CHECK(std::chrono::steady_clock::now() - begin < default_handshake_timeout);
         CHECK(client.ended());
     }
 

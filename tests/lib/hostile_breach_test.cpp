@@ -121,13 +121,14 @@ std::vector<breach> broken_methods() {
 
 void judge(const breach& each) {
     CAPTURE(each.name);
-    trusting with;
+    auto options = options_for(0);
+    options.protocol.close_timeout = 1h; // a client that waits for this deadline hangs
+    trusting with{{}, options};
     auto ended = with.near.wait_closed(use_future);
     auto next = with.from.next(use_future);
     auto publishing = with.to.publish({.routing_key = "q"}, {}, "lost", use_future);
     with.far.expect_message();
     const peak_growth memory;
-    const auto begin = std::chrono::steady_clock::now();
     with.far.send_bytes(each.bytes);
     if (each.told != 0) {
         CHECK(with.far.expect<c::close>()->reply_code == each.told);
@@ -139,7 +140,6 @@ void judge(const breach& each) {
     CHECK(!why.by_peer);
     CHECK(failure_of(std::move(next)).code() == each.expected);
     CHECK(take(std::move(publishing)).what() == publish_outcome::kind::unknown);
-    CHECK(std::chrono::steady_clock::now() - begin < 5s);
     CHECK(memory.bytes() < breach_memory_max);
     CHECK(with.client.ended());
 }

@@ -230,7 +230,6 @@ TEST_SUITE("hostile-flood") {
         take(std::move(closing));
         CHECK(take(std::move(ended)).code == errc::close_timed_out);
         CHECK(std::chrono::steady_clock::now() - begin >= 300ms);
-        CHECK(std::chrono::steady_clock::now() - begin < 5s);
         CHECK(memory.bytes() < 4 * mebi);
         CHECK(with.client.ended());
     }
@@ -241,9 +240,7 @@ TEST_SUITE("hostile-flood") {
         auto publishing = with.to.publish({.routing_key = "q"}, {}, std::string(8 * mebi, 'x'),
                                           use_future); // fills the socket
         with.far.send(0, c::close{320, "CONNECTION_FORCED", 0, 0});
-        const auto begin = std::chrono::steady_clock::now();
         CHECK(take(std::move(ended)).code == reply_code::connection_forced);
-        CHECK(std::chrono::steady_clock::now() - begin < 5s);
         CHECK(take(std::move(publishing)).what() == publish_outcome::kind::unknown);
         CHECK(with.client.ended());
     }

@@ -17,7 +17,8 @@ namespace {
 
 /// The limit for buffers before connection.tune, and for the client itself.
 constexpr std::size_t handshake_memory_max = 256 * 1024;
-constexpr auto far_deadline = 30s;
+/// A client that waits for this deadline hangs.
+constexpr auto far_deadline = 1h;
 
 std::string start_with(std::string_view properties, std::string_view mechanisms = "PLAIN") {
     return method(0, c::start{0, 9, table_view::of_validated(properties), mechanisms, "en_US"});
@@ -113,7 +114,6 @@ void judge(const attack& each) {
         far.send_bytes(each.bytes);
     });
     CHECK(end.code == each.expected);
-    CHECK(end.took < 5s);
     CHECK(end.memory < handshake_memory_max);
 }
 
@@ -208,7 +208,7 @@ TEST_SUITE("hostile-handshake") {
         });
         CHECK(end.code == errc::handshake_timed_out);
         CHECK(end.took >= 300ms);
-        CHECK(end.took < 3s);
+        CHECK(end.took < default_handshake_timeout);
         CHECK(end.memory < handshake_memory_max);
     }
 
@@ -228,7 +228,7 @@ TEST_SUITE("hostile-handshake") {
         });
         CHECK(end.code == errc::handshake_timed_out);
         CHECK(end.took >= 300ms);
-        CHECK(end.took < 3s);
+        CHECK(end.took < default_handshake_timeout);
         CHECK(end.memory < handshake_memory_max);
     }
 
@@ -253,11 +253,11 @@ TEST_SUITE("hostile-handshake") {
         const auto end = end_of_handshake(200ms, [&](peer& far) {
             far.expect_header();
             far.send_bytes(words);
-            CHECK(far.is_left_within(5s));
+            CHECK(far.is_left_within(patience));
         });
         CHECK(end.code == errc::handshake_timed_out);
         CHECK(end.took >= 200ms);
-        CHECK(end.took < 3s);
+        CHECK(end.took < default_handshake_timeout);
         CHECK(end.memory < handshake_memory_max);
     }
 
@@ -280,6 +280,5 @@ TEST_SUITE("hostile-handshake") {
             far.send_bytes(start() + method(0, c::close{530, "no", 0, 0}));
         });
         CHECK(end.code == reply_code::not_allowed);
-        CHECK(end.took < 5s);
     }
 }

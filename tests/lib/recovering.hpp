@@ -7,6 +7,12 @@
 
 namespace taskwire::test {
 
+/// For a test in which a request times out.
+inline client_options with_short_request_timeout(client_options options = {}) {
+    options.connect.protocol.request_timeout = 2s;
+    return options;
+}
+
 /// A client that connects again and again to a server which the test plays.
 /// *Lifetimes*: as for `connected`.
 class recovering {
@@ -14,7 +20,9 @@ class recovering {
     explicit recovering(client_options options = {}, std::vector<endpoint> others = {},
                         const tune& offer = {})
         : offer_(offer) {
+        const auto request_timeout = options.connect.protocol.request_timeout;
         options.connect = options_for(listener.port());
+        options.connect.protocol.request_timeout = request_timeout;
         for (auto& each : others)
             options.connect.endpoints.push_back(std::move(each));
         // Tests lose connections right after they were opened.

@@ -7,13 +7,14 @@
 
 #include <taskwire/table.hpp>
 
+#include "patience.hpp"
 #include "sockets.hpp"
 #include "tls_identity.hpp"
 
 namespace taskwire::test {
 namespace {
 
-constexpr int patience_ms = 5'000;
+constexpr auto patience_ms = static_cast<int>(std::chrono::milliseconds{patience}.count());
 
 void check(int result) {
     if (result < 0)
@@ -136,7 +137,7 @@ bool peer::read_more() {
 }
 
 peer::peer(int socket) : socket_(socket) {
-    let_writes_wait(std::chrono::seconds{patience_ms / 1'000});
+    let_writes_wait(patience);
 }
 
 void peer::let_writes_wait(std::chrono::seconds longest) {
@@ -160,7 +161,7 @@ bool peer::send_bytes(std::string_view bytes) {
 }
 
 std::size_t peer::flood(std::string_view bytes) {
-    const auto end = std::chrono::steady_clock::now() + std::chrono::milliseconds{4 * patience_ms};
+    const auto end = std::chrono::steady_clock::now() + patience;
     std::size_t taken = 0;
     while (send_bytes(bytes)) {
         taken += bytes.size();
