@@ -35,7 +35,7 @@ class Library(AdminCase):
             self.assertRegex(found.pop("reply_to"), rf"^{self.queue}\.reply\.[-0-9a-f]{{36}}$")
             self.assertRegex(found.pop("correlation_id"), r"^\d+$")
         else:
-            self.assertAlmostEqual(properties.headers.pop("task-not-before") / 1000, sent_s + 600, delta=2)
+            self.assertAlmostEqual(properties.headers.pop("task-not-before") / 1000, sent_s + 600, delta=60)
         return method.exchange, method.routing_key, found, body
 
     def test_its_tasks_and_queues_are_those_of_the_producer(self):

@@ -230,8 +230,9 @@ class BenchTest(unittest.TestCase):
         """A consumer that takes 20 ms for messages due every 5 ms falls behind; latency must show
         the whole delay, not only the time since a message was sent."""
         report, _ = report_of("exec", "-r", "200", "-C", "40", "--", "sleep", "0.02")
-        self.assertGreater(report["latency_us"]["publish_consume"]["max"], 400_000)
-        self.assertLess(report["latency_us"]["process"]["p50"], 400_000)
+        longest_us = report["latency_us"]["publish_consume"]["max"]
+        self.assertGreater(longest_us, 400_000)
+        self.assertLess(report["latency_us"]["process"]["p50"], longest_us / 5)
 
     def test_what_is_held_up_is_late_by_the_schedule(self):
         """2,000 messages are due in 40 ms; one at a time takes the broker far longer."""

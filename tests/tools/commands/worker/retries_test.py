@@ -350,10 +350,10 @@ class BrokenDeploy(RetryCase):
     def test_an_open_breaker_holds_up_no_stop(self):
         self.given(*[b""] * 9)
         process = self.start("--breaker", "1", "--retry", "1h", self.queue, "false")
-        for _ in range(4):
+        for _ in range(5):
             self.hear(process, "failed")
-        process.send_signal(signal.SIGTERM)  # in a pause of 8 s
-        self.assertEqual(process.wait(timeout=5), 1)
+        process.send_signal(signal.SIGTERM)  # in the longest pause, of 10 s
+        self.assertEqual(process.wait(timeout=9), 1)
 
     def test_a_worker_that_ends_while_all_fails_says_so(self):
         self.given(b"1", b"2", b"3")

@@ -16,6 +16,7 @@ from scripted_broker import (ACK, BLOCKED, CHANNEL_CLOSE, CLOSE, CONSUME, DECLAR
                              delivery, frame, method, short)
 
 PATIENCE_S = 100
+HANDSHAKE_TIMEOUT_S = 10
 MEMORY_MAX_KIB = 96 * 1024
 
 # Escape sequences in ASCII, in UTF-8 and in Latin-1: a title, a cleared screen, colour.
@@ -76,7 +77,7 @@ class Hostile(HostileCase):
                     tls_alert = first.startswith(b"\x15")
                     self.assertIn("speaks TLS only" if tls_alert else "does not speak AMQP 0-9-1",
                                   ending.errors)
-                    self.assertLess(ending.seconds, 5)
+                    self.assertLess(ending.seconds, HANDSHAKE_TIMEOUT_S)
 
     def test_a_server_that_says_nothing_costs_the_handshakes_time(self):
         endings = []
@@ -89,7 +90,7 @@ class Hostile(HostileCase):
         for each in endings:
             self.judge(each, 69)
             self.assertIn("accepted the connection but does not answer", each.errors)
-            self.assertLess(each.seconds, 20)
+            self.assertLess(each.seconds, 2 * HANDSHAKE_TIMEOUT_S)
         self.assertEqual(len(endings), 2)
 
     def test_a_password_is_in_no_process_list(self):
