@@ -16,6 +16,7 @@ producer            | 1           | 2        | 5           | 25           |     
 + --wait            | 1           | 2        | 2+1s        | 25+3s        |      |           |
 worker              | 2           | 4+1j+1q  | 12+1j+4f+2s | 50+1t+10f+2s | 10   | 2+3q+0.1s | 0
 + several queues    |             | -1j+2q   | 8q          | 20q+4t+5qs   | 5    |           |
++ channel limit hit |             |          |             |              |      | 2q        |
 + --exit-when-empty |             | 7q       | 30q+14qs    | -15          |      | 7q        |
 + --batch           |             | 3        | 4           | 20-0.9t+4s   |      |           |
 + --prefetch        |             |          |             | -0.9t        |      |           |
@@ -43,6 +44,8 @@ HEADER, *ROWS = ([cell.strip() for cell in line.split("|")] for line in TABLE.st
 def applies(row, process):
     if row == "+ several queues":
         return process.subcommand == "worker" and len(process.queues) > 1
+    if row == "+ channel limit hit":  # it checks for a pause again after the reconnect, and without the roll call
+        return process.subcommand == "worker" and bool(process.proxy.channel_limit_times)
     return row[2:] in process.arguments if row.startswith("+") else row == process.subcommand
 
 

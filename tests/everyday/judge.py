@@ -9,12 +9,27 @@ TASK_FAILURE = r"^task \S+ failed: exit status (1|65)\b"  # of the tasks that ta
 
 def judge(trial):
     """Returns a (check, text) for each broken rule."""
+    excuse_channel_limit(trial)
     findings = [*trial.findings, *check_attempts(trial), *check_starts(trial), *check_order(trial)]
     findings += [("left", f"{count} tasks in {queue}") for queue, count in trial.left.items() if count]
     for process in trial.processes:
         if process not in trial.refused:
             findings += [(f"{process.subcommand}.{check}", text) for check, text in check_process(trial, process)]
     return list(dict.fromkeys(findings))
+
+
+def excuse_channel_limit(trial):
+    """A worker learns a user's channel limit only when RabbitMQ closes the connection that exceeds it. Each such close
+    can requeue the tasks of the worker's slots, and those that had started run again."""
+    close_times = sorted(time for process in trial.processes if process.subcommand == "worker" and process.proxy
+                         for time in process.proxy.channel_limit_times * process.task_capacity())
+    for attempt in trial.attempts:
+        task = trial.tasks.get(attempt.task)
+        is_unexpected = task and attempt.is_redelivered and not task.may_be_redelivered
+        if is_unexpected and close_times and close_times[0] < attempt.time:
+            close_times.pop(0)
+            task.may_be_redelivered = True
+            task.allow_repeat(attempt.number)
 
 
 def check_attempts(trial):

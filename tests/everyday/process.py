@@ -29,6 +29,9 @@ class Process:
     def option(self, name):
         return self.arguments[self.arguments.index(name) + 1] if name in self.arguments else None
 
+    def task_capacity(self):
+        return self.slots * int(self.option("--batch") or 1)
+
     def is_serving(self):
         return self.subcommand == "worker" and self.status is None and not self.is_stopping
 

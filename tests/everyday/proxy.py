@@ -3,6 +3,7 @@ import asyncio
 import collections
 import contextlib
 import struct
+import time
 
 CONNECTION_OPEN, CONNECTION_CLOSE = (10, 40), (10, 50)
 CHANNEL_OPEN, CHANNEL_CLOSE = (20, 10), (20, 40)
@@ -10,6 +11,7 @@ CONSUME, CANCEL, RETURN = (60, 20), (60, 30), (60, 50)
 PROTOCOL_HEADER_SIZE = 8
 FRAME_HEADER = struct.Struct(">BHI")
 METHOD_FRAME = 1
+CHANNEL_LIMIT_TEXT = "number of channels opened"
 
 
 def first_text(arguments):
@@ -27,6 +29,7 @@ class Proxy:
         self.round_trips = 0  # the longest chain of answers and requests; those made side by side count once
         self.errors = []  # why the broker closed a channel
         self.lost_connections = []  # why the broker closed a connection
+        self.channel_limit_times = []  # when it did so for a user's channel limit
         self.cancelled = asyncio.Event()
         self.may_consume = asyncio.Event()  # while it is clear, a basic.consume waits here with all behind it
         self.may_consume.set()
@@ -122,6 +125,8 @@ class Connection:
         if method == CONNECTION_CLOSE:
             proxy.connections.discard(self)
             proxy.lost_connections.append(first_text(arguments))
+            if CHANNEL_LIMIT_TEXT in first_text(arguments):
+                proxy.channel_limit_times.append(time.monotonic())
         elif method == CHANNEL_CLOSE:
             self.channels.discard(channel)
             proxy.errors.append(first_text(arguments))

@@ -35,7 +35,7 @@ class Task:
     repeats_max: collections.Counter = dataclasses.field(default_factory=collections.Counter)  # by attempt
 
     def allow_repeat(self, first_attempt=1):
-        """For a lost node: one more copy of the task can run, from this attempt on."""
+        """For a lost node or connection: one more copy of the task can run, from this attempt on."""
         self.repeats_max.update(each for each in self.attempts if each >= first_attempt)
 
 
