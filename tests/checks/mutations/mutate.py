@@ -1,14 +1,15 @@
 #!/usr/bin/env python3
 """Breaks the project on purpose, one rule at a time, and reports which breach no test notices.
 
-Usage: mutate.py ROOT FOLDER [--check | --sample N] [NAME...]
+Usage: mutate.py ROOT FOLDER [--check | --sample N [--seed TEXT]] [NAME...]
 
 The list is mutations.toml beside this file. Each mutation is applied to a copy of ROOT in FOLDER,
 the tests that should notice are built there without optimisation and run; then the text is put
 back. One that survives is a test that is missing.
 
   --check     only look that every text to be replaced stands in its file exactly once
-  --sample N  N of them, others every day
+  --sample N  N of them, from each NAME in turn; none changes a header, which rebuilds everything
+  --seed TEXT selects the sample; by default the date does
   NAME        only those; a path means all of that file or folder, such as tools/common/
 
 Exits 1 on a survivor, 2 when a mutation cannot be judged.
@@ -16,7 +17,9 @@ Exits 1 on a survivor, 2 when a mutation cannot be judged.
 import argparse
 import datetime
 import filecmp
+import itertools
 import pathlib
+import random
 import resource
 import shutil
 import subprocess
@@ -160,23 +163,21 @@ class Scratch:
 
 
 def chosen(mutations, arguments):
-    if arguments.names:
-        def are_meant(name):
-            return [each for each in mutations if name == each["name"] or
-                    "/" in name and each["file"].startswith(name)]
+    groups = [[each for each in mutations if name == each["name"] or "/" in name and each["file"].startswith(name)]
+              for name in arguments.names]
+    for name, group in zip(arguments.names, groups):
+        if not group:
+            raise CannotJudge(f"no mutation is called {name}")
+    groups = groups or [mutations]
+    wanted = sample(groups, arguments.sample, arguments.seed) if arguments.sample else sum(groups, [])
+    return [each for each in mutations if each in wanted]
 
-        for name in arguments.names:
-            if not are_meant(name):
-                raise CannotJudge(f"no mutation is called {name}")
-        meant = {each["name"] for name in arguments.names for each in are_meant(name)}
-        return [each for each in mutations if each["name"] in meant]
-    if arguments.sample:
-        # Headers cost a build of everything, and so does the client.
-        cheap = [each for each in mutations if each["file"].startswith("proto/")
-                 and each["file"].endswith(".cpp") and len(each["tests"]) == 1]
-        first = datetime.date.today().toordinal() * arguments.sample % len(cheap)
-        return sorted((cheap * 2)[first:first + arguments.sample], key=lambda each: each["file"])
-    return mutations
+
+def sample(groups: list[list[dict[str, str]]], count: int, seed: str) -> list[dict[str, str]]:
+    generator = random.Random(seed)
+    candidates = [[each for each in group if each["file"].endswith(".cpp")] for group in groups]
+    rounds = itertools.zip_longest(*(generator.sample(group, len(group)) for group in candidates))
+    return [each for mutations in rounds for each in mutations if each][:count]
 
 
 def run(arguments):
@@ -226,9 +227,10 @@ def main():
     parser.add_argument("folder", type=lambda text: pathlib.Path(text).resolve())
     parser.add_argument("--check", action="store_true")
     parser.add_argument("--sample", type=int, default=0)
+    parser.add_argument("--seed", default=str(datetime.date.today()))
     parser.add_argument("names", nargs="*")
     try:
-        return run(parser.parse_args())
+        return run(parser.parse_intermixed_args())
     except (CannotJudge, FixtureError) as what:
         print(what, file=sys.stderr)
         return 2
