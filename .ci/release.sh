@@ -7,16 +7,35 @@ cd "$(dirname "$0")/.."
 # VERSION:COMMIT, the oldest first.
 earlier_releases=(0.2.1:96ad1a8 0.3.0:53e62da 0.4.0:eb07a5e 0.5.0:5bfd1a2d 0.6.0:1ac890dd)
 
+# The suites that differ most between RabbitMQ versions, after the probes and the contract suite.
+older_brokers=(3.13 4.0 4.2)
+older_broker_suites=(
+    broker.facts broker.facts-configured contract.asio contract.blocking contract.loop contract.lives
+    broker.consume broker.handler broker.hosted broker.publish broker.recovery
+    tools.broker-channel_and_queue_limits tools.broker-permissions tools.failed-list_retry_remove
+    tools.move-between_queues tools.peek-side_effects tools.producer-publishing
+    tools.status-counts_and_workers tools.topology-compare_print_prune
+    tools.worker-delays_and_priorities tools.worker-retries
+)
+
+# The oldest compiler, the newest one with Boost.Asio, 32 bits, big-endian, and another system.
+matrix_rows=(gcc-11 clang-newest arm32 s390x windows)
+
+# These mostly wait, so each runs beside the next step, which must use another build folder.
+waiting_steps=(lease)
+
 usage() {
     cat <<'END'
-usage: .ci/release.sh [--dry-run | STEP...]
+usage: .ci/release.sh [--full] [--dry-run | STEP...]
 
-Runs all tests on the current commit, and writes the packages into build/packages. The logs are in
-build/release-logs/COMMIT. Another run on the same commit skips the steps that have passed.
+Runs the release's tests on the current commit, and writes the packages into build/packages. The logs
+are in build/release-logs/COMMIT. Another run on the same commit skips the steps that have passed.
 
+  --full      add all suites on the older brokers, all rows of the matrix, the comparisons with all
+              earlier releases, and an upgrade with ten million tasks
   --dry-run   only print the steps
   STEP        run only these steps. Steps with different build folders can run side by side, if
-              each has two cores. vs-* use the program that tests builds, and upgrade the one that
+              each has two cores. vs-* use the program that tests builds, and *upgrade the one that
               chaos builds.
 END
 }
@@ -26,18 +45,51 @@ for_each_step() { # for_each_step FUNCTION: calls FUNCTION NAME COMMAND...
     "$1" quickstart env -u AMQP_URL tools/quickstart.sh
     "$1" tests tests/run.sh
     for group in $(tests/run.sh --list-groups); do
-        "$1" "$group" tests/run.sh --group "$group"
+        has_own_step "$group" || "$1" "$group" tests/run.sh --group "$group"
     done
+    "$1" older-brokers test_older_brokers
+    "$1" lives tests/run.sh --broker 4.3 --long contract.lives
+    "$1" fuzz sh -c 'tests/support/packages.sh build fuzz && fuzz/run.sh all 120'
+    "$1" matrix tests/package/platforms/matrix.py "${matrix_rows[@]}"
     "$1" tsan-default tests/run.sh --tsan
+    "$1" lease tests/run.sh --long tools.worker-consumer_timeout Minutes
     "$1" clang sh -c 'cmake --preset clang -DTASKWIRE_UNITY_BUILD=ON -DTASKWIRE_UNITY_TESTS=ON \
                -DCMAKE_CXX_FLAGS_DEBUG=-O0 &&
                cmake --build --preset clang && ctest --preset clang -L fast --no-tests=error'
-    for release in "${earlier_releases[@]}"; do
-        "$1" "vs-${release%:*}" tests/everyday/run.py build/tests/tools/taskwire \
-            --against "${release#*:}"
-    done
-    "$1" upgrade rolling_upgrade --tasks 10000000
+    "$1" mutations python3 tests/checks/mutations/mutate.py . build/mutations \
+        --sample 10 --seed "${earlier_releases[-1]}" proto/ lib/ tools/
+    add_comparison "$1" "${earlier_releases[-1]}"
+    "$1" upgrade rolling_upgrade --tasks 200000
     "$1" packages tools/package.sh --arm64
+    [[ $is_full ]] || return 0
+    for group in "${older_brokers[@]/#/rabbitmq-}" matrix; do
+        "$1" "full-$group" tests/run.sh --group "$group"
+    done
+    for release in "${earlier_releases[@]:0:${#earlier_releases[@]}-1}"; do
+        add_comparison "$1" "$release"
+    done
+    "$1" full-upgrade rolling_upgrade --tasks 10000000
+}
+
+add_comparison() { # add_comparison FUNCTION VERSION:COMMIT
+    "$1" "vs-${2%:*}" tests/everyday/run.py build/tests/tools/taskwire --against "${2#*:}"
+}
+
+has_word() { [[ " ${*:2} " == *" $1 "* ]]; } # has_word WORD LIST...
+
+# True for the groups that a step of their own replaces.
+has_own_step() { has_word "$1" "${older_brokers[@]/#/rabbitmq-}" fuzz matrix; }
+
+test_older_brokers() {
+    local suite version
+    tests/run.sh "${older_brokers[@]/#/--group=rabbitmq-}" \
+        -R "^($(IFS='|' && echo "${older_broker_suites[*]}"))@" || return
+    for suite in "${older_broker_suites[@]}"; do
+        for version in "${older_brokers[@]}"; do
+            grep -qF "name=\"$suite@$version\"" build/tests/report.xml ||
+                { echo "there is no test $suite@$version; correct older_broker_suites" && return 1; }
+        done
+    done
 }
 
 rolling_upgrade() { # rolling_upgrade OPTION...
@@ -70,22 +122,39 @@ print_step() { printf '%-18s %s\n' "$1" "${*:2}"; }
 
 run_step() { # run_step NAME COMMAND...
     local log=$logs/$1.log
-    [[ " ${chosen_steps[*]:-$1} " == *" $1 "* ]] || return 0
     step "$1"
-    if [[ -e $logs/$1.passed ]]; then
-        step_done "passed earlier"
-        return
-    fi
     quietly "$log" "${@:2}"
     ! grep -F 'tests were skipped' "$log" >&2 || fail "a broker or toolchain is missing; see $log"
     require_unchanged_tree
-    touch "$logs/$1.passed"
+    echo $((($(now_ms) - step_start) / 1000)) >"$logs/$1.passed"
     step_done passed
+}
+
+start_step() { # start_step NAME COMMAND...
+    has_word "$1" "${chosen_steps[@]:-$1}" || return 0
+    if [[ -e $logs/$1.passed ]]; then
+        step "$1"
+        step_done "passed earlier, in $(<"$logs/$1.passed") s"
+    elif has_word "$1" "${waiting_steps[@]}"; then
+        run_step "$@" &
+        waiting_pid=$!
+    else
+        run_step "$@"
+        await_waiting_step
+    fi
+}
+
+await_waiting_step() {
+    local pid=$waiting_pid
+    waiting_pid=''
+    [[ ! $pid ]] || wait "$pid"
 }
 
 print_name() { echo "$1"; }
 print_if_missing() { [[ -e $logs/$1.passed ]] || printf ' %s' "$1"; }
 
+is_full='' waiting_pid=''
+if [[ ${1:-} == --full ]]; then is_full=yes && shift; fi
 case $* in
 --dry-run) for_each_step print_step && exit ;;
 -h | --help) usage && exit ;;
@@ -98,7 +167,9 @@ commit=$(git rev-parse HEAD)
 logs=build/release-logs/$commit
 check_preconditions
 mkdir -p "$logs"
-for_each_step run_step
+trap await_waiting_step EXIT # after a failure too, so that its brokers end before the next run
+for_each_step start_step
+await_waiting_step
 missing_steps=$(for_each_step print_if_missing)
 if [[ $missing_steps ]]; then
     echo "Commit ${commit:0:8} has yet to pass:$missing_steps"
