@@ -10,6 +10,7 @@
 
 #include <filesystem>
 #include <fstream>
+#include <map>
 #include <stdexcept>
 
 namespace taskwire::tools::manual {
@@ -22,14 +23,38 @@ void save(const std::filesystem::path& path, const std::string& text) {
         throw std::runtime_error("cannot write " + path.string());
 }
 
-std::string defaults_of(const command_table& table) {
-    std::string result =
-        fmt::format("\n## {}\n\n| option | default | variable |\n|---|---|---|\n", table.command());
+std::vector<std::string> default_rows(const command_table& table) {
+    std::vector<std::string> rows;
     for (const option* each : table.options())
         if (!each->value.usual.empty())
-            result += fmt::format("| `{}` | `{}` | `{}` |\n", each->long_name(), each->value.usual,
-                                  environment_name(*each));
-    return result;
+            rows.push_back(fmt::format("| `{}` | `{}` | `{}` |\n", each->long_name(),
+                                       each->value.usual, environment_name(*each)));
+    return rows;
+}
+
+/// A default that more than half of the subcommands share is listed once.
+std::string defaults_page(const std::vector<command_table>& tables) {
+    std::map<std::string, std::size_t> uses; // by row
+    for (const command_table& table : tables)
+        for (const std::string& row : default_rows(table))
+            ++uses[row];
+    const auto is_shared = [&](const std::string& row) { return uses[row] > tables.size() / 2; };
+    const auto heading = [](const std::string& title) {
+        return fmt::format("\n## {}\n\n| option | default | variable |\n|---|---|---|\n", title);
+    };
+    std::string page = fmt::format("# Defaults\n\n{}\n\n", origin);
+    page += "Some defaults depend on other options, as `--help` explains. For example, the "
+            "worker's `--prefetch` is 100 only without a command.\n";
+    page += heading("Options of most subcommands");
+    for (const auto& [row, count] : uses)
+        page += is_shared(row) ? row : "";
+    for (const command_table& table : tables) {
+        std::string rows;
+        for (const std::string& row : default_rows(table))
+            rows += is_shared(row) ? "" : row;
+        page += rows.empty() ? "" : heading(table.command()) + rows;
+    }
+    return page;
 }
 
 void save_completions(const program& tool) {
@@ -55,16 +80,12 @@ int save_all(const invocation& /*call*/) {
     }
     save_completions(whole);
     save("packaging/share/man/man1/taskwire.1", man_page(whole.own, whole.subcommands));
-    std::string defaults = fmt::format("# Defaults\n\n{}\n\n", origin);
-    defaults += "Some defaults depend on other options, as `--help` explains. For example, the "
-                "worker's `--prefetch` is 100 only without a command.\n";
     for (const command_table& table : whole.subcommands) {
         save("packaging/share/man/man1/" + page_name(table) + ".1",
              man_page(table, whole.subcommands));
         save("packaging/help/" + table.name + ".txt", render_help(table));
-        defaults += defaults_of(table);
     }
-    save("docs/defaults.md", defaults);
+    save("docs/defaults.md", defaults_page(whole.subcommands));
     return 0;
 }
 
