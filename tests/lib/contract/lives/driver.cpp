@@ -6,9 +6,10 @@
 
 #include <taskwire/detail/broker/broker_version.hpp>
 
-#include "blocking_run_program.hpp"
+#include "asio_programs.hpp"
+#include "blocking_programs.hpp"
 #include "ledger.hpp"
-#include "programs.hpp"
+#include "loop_program.hpp"
 #include "surroundings.hpp"
 
 namespace taskwire::test::lives {

@@ -1,11 +1,74 @@
 #pragma once
 
+#include <condition_variable>
+#include <future>
+#include <mutex>
 #include <thread>
 #include <vector>
+
+#include <taskwire/blocking.hpp>
 
 #include "programs.hpp"
 
 namespace taskwire::test::lives {
+
+/// What the programs on a blocking client share.
+class synchronous_program {
+  public:
+    synchronous_program(const plan& life, const client_options& options, journal& log)
+        : life_(life), log_(log), client_(options) {}
+
+    void declare(const spec::queue::declare& method) { client_.request(method); }
+    void start(std::string_view queue, const consumer_options& options) {
+        consumer_ = client_.open_consumer(queue, options);
+    }
+    std::uint64_t received_count() { return client_.read_counters().delivered; }
+
+    void pause() { consumer_.pause(); }
+    void resume() { consumer_.resume(); }
+    void set_prefetch(std::uint16_t count) { consumer_.set_prefetch(count); }
+    void cancel() { consumer_.cancel(); }
+
+    void end() {
+        if (life_.end == ending::close_consumer)
+            consumer_.close();
+        if (life_.end == ending::close_client)
+            client_.close();
+    }
+
+  protected:
+    const plan& life_;
+    journal& log_;
+    blocking::client client_;
+    blocking::consumer consumer_;
+};
+
+class blocking_program : public synchronous_program {
+  public:
+    using synchronous_program::synchronous_program;
+
+    std::optional<delivery> next_within(std::chrono::milliseconds timeout) {
+        return consumer_.next_within(timeout);
+    }
+    std::optional<receipt> receive(reaction response, std::chrono::milliseconds timeout) {
+        return receive_next(*this, log_, response, timeout);
+    }
+    got get(std::string_view queue) { return client_.request(spec::basic::get{queue}); }
+
+    void ack(const receipt& held) {
+        held.is_from_get ? client_.ack(held.id) : consumer_.ack(held.id);
+    }
+    void nack(const receipt& held, bool requeue) {
+        held.is_from_get ? client_.nack(held.id, requeue) : consumer_.nack(held.id, requeue);
+    }
+    void reject(const receipt& held, bool requeue) {
+        held.is_from_get ? client_.reject(held.id, requeue) : consumer_.reject(held.id, requeue);
+    }
+    std::optional<settle_result> ack_up_to(delivery_id last) { return consumer_.ack_up_to(last); }
+    std::optional<settle_result> nack_up_to(delivery_id last, bool requeue) {
+        return consumer_.nack_up_to(last, requeue);
+    }
+};
 
 /// Each call of its handler waits until `receive` has chosen a reaction for it, or the end begins.
 /// It ends as the manual says: it requests a stop, waits for its threads, and closes.
