@@ -107,12 +107,10 @@ void conversation::command(std::uint8_t what, input& in) {
         stalled_ = write_max_ == 255;
         break;
     default:
-        if (in.octet() == 0) {
+        if (in.octet() == 0)
             machine_.on_lost(std::make_error_code(std::errc::connection_reset));
-        } else {
-            has_owner_closed_ = true;
+        else
             machine_.close(now_);
-        }
     }
     drain();
 }
@@ -362,10 +360,8 @@ void conversation::note(const proto::any_event& event) {
         machine_.state() == proto::connection_state::closing && machine_.reason_of({}).code;
     hold(!is_violated || close_said_, "connection.close is queued before a violation is reported");
     was_open_ = was_open_ || std::holds_alternative<e::opened>(event);
-    // During that wait, a frame that is too large only drops the transport.
     if (const auto* closed = std::get_if<e::closed>(&event))
-        hold(closed->reason->code != errc::frame_too_large || !was_open_ || close_said_ ||
-                 has_owner_closed_,
+        hold(closed->reason->code != errc::frame_too_large || !was_open_ || close_said_,
              "connection.close is queued before a violation is reported");
     if (const auto* delivery = std::get_if<e::delivery>(&event)) {
         note_delivery(delivery->channel, delivery->method.delivery_tag, *delivery->message);

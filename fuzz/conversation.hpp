@@ -89,7 +89,6 @@ class conversation {
     std::size_t write_max_ = 0;                    ///< bytes a write takes; 0: all
     bool stalled_ = false;                         ///< the socket takes nothing
     bool was_open_ = false;
-    bool has_owner_closed_ = false;
     bool close_said_ = false; ///< connection.close was queued
 };
 

@@ -71,6 +71,24 @@ TEST_CASE("connection.close awaits the end of a channel that may hold settlement
         .replay_once();
 }
 
+TEST_CASE("a frame that is too large is answered with the connection.close that was still due") {
+    using namespace std::string_literals;
+    auto talk = acknowledged(33);
+    talk.client([](world& state) { state.close(); })
+        .expect(flushing_cancel)
+        .expect(channel_bye)
+        .event("channel_closed 1.1 the connection is closed");
+    const auto huge_frame_head = "\x03\0\x01\xff\xff\xff\xff"s;
+    SUBCASE("before the channel has ended") {
+        talk.server(huge_frame_head).expect("0 connection.close reply_code=501 ...");
+    }
+    SUBCASE("but not with a second one") {
+        talk.server(method(1, spec::channel::close_ok{})).expect(connection_bye);
+        talk.server(huge_frame_head);
+    }
+    talk.event("closed a frame is larger than was negotiated ...").replay_once();
+}
+
 namespace {
 
 constexpr auto queue_check = "1 queue.declare queue=q passive";

@@ -233,7 +233,8 @@ void connection::out_of_step(const frame_scan& scan) {
     if (state_ == connection_state::start && unread.front() == tls_alert)
         return hang_up({errc::tls_required, "it answers with a TLS alert", true, {}});
     close_reason why{scan.fault, make_error_code(scan.fault).message(), false, {}};
-    if (scan.fault != errc::frame_too_large || state_ != connection_state::open)
+    const bool may_send_close = state_ == connection_state::open || !flushing_.empty();
+    if (scan.fault != errc::frame_too_large || !may_send_close)
         return hang_up(std::move(why));
     close_with_error(reply_code::frame_error, "a frame exceeds the negotiated size", {}, why);
     die(std::move(why));

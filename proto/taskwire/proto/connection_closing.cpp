@@ -234,7 +234,8 @@ void connection::close_with_error(reply_code code, std::string_view text, method
     const auto full = std::string{to_string(code)}.append(" - ").append(text);
     write(0, spec::connection::close{static_cast<std::uint16_t>(code), full, blamed.class_id,
                                      blamed.method_number});
-    await_close_ok(std::move(why));
+    if (state_ == connection_state::open) // else the owner's close has begun that wait
+        await_close_ok(std::move(why));
 }
 
 void connection::await_close_ok(close_reason why) {
