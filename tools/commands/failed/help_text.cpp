@@ -28,8 +28,8 @@ command_help help_text() {
              "A retried task keeps its id and history, and starts again at attempt 1. It is "
              "removed from the failed queue only after the broker has confirmed it in QUEUE. If "
              "this command is killed in between, the task is in both queues and can run twice. "
-             "In a shared dead-letter queue, retry all and rm all check the first 900 messages. If "
-             "one of them comes from QUEUE, they skip those of other queues. Otherwise they take "
+             "In a shared dead-letter queue, rm all skips the messages of other queues. So does "
+             "retry all if one of the first 900 messages comes from QUEUE; otherwise it takes "
              "all."},
         .common_options = {"--error", "--exit", "--older", "--limit", "--json", "--body", "--yes",
                            "--failed-queue", "--url"},

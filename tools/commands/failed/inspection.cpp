@@ -101,6 +101,10 @@ asio::awaitable<void> inspection::inspect() {
     client_ = co_await session_.pool().open_main();
     co_await correct_names();
     owners_ = {options_.queue, options_.changes_all() ? browse::queue_reader::held_count_max : 0};
+    // A deletion cannot be undone, and an earlier run may have left only other queues' messages.
+    if (options_.changes_all() && options_.what == action::remove &&
+        options_.queue != options_.failed_queue)
+        owners_.assume_shared();
     const broker_facts facts = co_await broker_facts_of(client_);
     const browse::pass_end end = co_await pass_.run(client_, make_plan(facts));
     if (end == browse::pass_end::no_such_queue)

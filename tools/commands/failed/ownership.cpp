@@ -8,11 +8,17 @@
 
 namespace taskwire::tools::failed {
 
+void ownership::assume_shared() {
+    is_shared_ = true;
+    sample_left_ = 0;
+}
+
 void ownership::on_message(const delivery& message) {
     if (sample_left_ == 0)
         return;
-    has_own_message_ = is_own(message);
-    sample_left_ = has_own_message_ ? 0 : sample_left_ - 1;
+    --sample_left_;
+    if (is_own(message))
+        assume_shared();
 }
 
 bool ownership::can_judge(const delivery& message) const {
@@ -20,8 +26,7 @@ bool ownership::can_judge(const delivery& message) const {
 }
 
 bool ownership::skips(const delivery& message) const {
-    return (has_own_message_ || !source_queue_of(message).empty()) &&
-           !other_source_of(message).empty();
+    return (is_shared_ || !source_queue_of(message).empty()) && !other_source_of(message).empty();
 }
 
 std::string ownership::other_source_of(const delivery& message) const {

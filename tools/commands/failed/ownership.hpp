@@ -10,14 +10,16 @@ namespace taskwire::tools::failed {
 
 /// Decides which messages of a shared failed queue a command leaves alone. A task that has failed
 /// in the worker of another queue is always skipped. Dead letters of other queues are skipped if
-/// one of the first messages is QUEUE's. Otherwise the command takes them, assuming that the user
-/// wants another queue's dead letters.
+/// the failed queue counts as shared, which it does if one of the first messages is QUEUE's.
+/// Otherwise the command takes them, assuming that the user wants another queue's dead letters.
 class ownership {
   public:
     /// The sample is the first `sample_size` messages. With 0, no dead letter is skipped.
     ownership(std::string queue, std::uint64_t sample_size)
         : queue_(std::move(queue)), sample_left_(sample_size) {}
 
+    /// Skips the dead letters of other queues without a sample.
+    void assume_shared();
     /// Call it for each message, in order.
     void on_message(const delivery& message);
     /// No more messages come.
@@ -34,7 +36,7 @@ class ownership {
 
     std::string queue_;
     std::uint64_t sample_left_;
-    bool has_own_message_ = false; // in the sample
+    bool is_shared_ = false;
 };
 
 } // namespace taskwire::tools::failed

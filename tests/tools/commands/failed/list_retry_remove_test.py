@@ -583,6 +583,14 @@ class DeadLetters(FailedCase):
         self.assertIn(f"retried dead letters of '{self.other}'", self.run_failed("retry", "all")[1])
         self.assertEqual(self.origin_for_a_worker(), ["amq.topic", self.other + ".refund"])
 
+    def test_rm_all_leaves_another_queue_even_if_no_message_is_its_own(self):
+        self.dead_letter(self.other)
+        self.assertRegex(self.run_failed("rm", "all", "--yes")[1],
+                         f"(?s)skipped 1 task of queue '{self.other}'.*taskwire purge .*0 deleted")
+        self.until_count(1, self.failed)
+        err = self.taskwire("failed", self.failed, "--failed-queue", self.failed, "rm", "all", "--yes").stderr
+        self.assertRegex(err, f"(?s)deleted dead letters of '{self.other}'.*1 deleted")
+
     def test_the_first_900_messages_decide(self):
         unconfirmed = self.connection.channel()
         for other_count, summary in ((899, "1 retried"), (900, "901 retried")):
