@@ -186,7 +186,6 @@ TEST_SUITE("publisher") {
             with.expect("one");
             with.far.send(1, b::ack{1, false});
             CHECK(take(std::move(one)).confirmed());
-            return;
         }
         SUBCASE("until time is out") {
             const auto outcome = take(std::move(one));
@@ -367,7 +366,6 @@ TEST_SUITE("publisher") {
             with.far.send(1, ch::close{540, "NOT_IMPLEMENTED", 85, 10});
             with.far.expect<ch::close_ok>();
             CHECK(failure_of(std::move(opening)).code() == reply_code::not_implemented);
-            return;
         }
         SUBCASE("lost") {
             with.far.reset();

@@ -28,6 +28,7 @@ TABLE_ROW = re.compile(r"^\s*(case .*:|return [^;]*;|case .*: return .*;)$")
 LEFT_OVER = re.compile(r"\b(TO" r"DO|FIX" r"ME|XX" r"X|HA" r"CK)\b")
 FORBIDDEN_MACRO = re.compile(
     r"#\s*define\s+(?!TASKWIRE_(INLINE|LIFETIMEBOUND|OWNER|VIEW|VERSION_(MAJOR|MINOR|PATCH))\b|DOCTEST_|ASIO_)")
+RETURN_BEFORE_SUBCASE = re.compile(r"\breturn;\s*\}\s*SUBCASE")
 MACHINE_PATH = re.compile(r"(^|[^A-Za-z0-9_.])/(work|root|home)/[A-Za-z]")
 
 
@@ -72,6 +73,8 @@ def offences(path, text):
                 yield number, f"a function of {length} lines, the limit is {FUNCTION_LINES_MAX}"
         if path.suffix == ".hpp" and "#pragma once" not in text:
             yield 1, "a header without #pragma once"
+        for match in RETURN_BEFORE_SUBCASE.finditer(text):
+            yield text.count("\n", 0, match.start()) + 1, "this return hides the later subcases from doctest"
     for number, line in enumerate(lines, 1):
         if path.suffix in SOURCES and not generated and len(line) > COLUMNS_MAX:
             yield number, f"{len(line)} columns, the limit is {COLUMNS_MAX}"
