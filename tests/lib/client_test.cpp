@@ -68,6 +68,25 @@ TEST_SUITE("client") {
         with.far.expect<ch::close>();
     }
 
+    TEST_CASE("after a refused declaration, the others still precede the consumers") {
+        recovering program;
+        program.request(q::declare{.queue = "one"}, q::declare_ok{"one"});
+        program.request(q::declare{.queue = "two"}, q::declare_ok{"two"});
+        const auto subscriber = program.consume("two", 2);
+        program.lose_and_reconnect();
+        program.far.open_channel();
+        program.far.expect<q::declare>();
+        program.far.send(1, ch::close{406, "PRECONDITION_FAILED - inequivalent arg", 50, 10});
+        program.far.expect<ch::close_ok>();
+        const auto channel = program.far.open_channel();
+        CHECK(program.far.expect<q::declare>()->queue == "two");
+        program.far.send(channel, q::declare_ok{"two"});
+        program.far.expect<ch::close>();
+        program.far.send(channel, ch::close_ok{});
+        CHECK(program.start_consumer(program.far.open_channel()) == "two");
+        CHECK(program.seen.recovered().consumers == 1);
+    }
+
     TEST_CASE("what the broker refused to declare at first is not declared again") {
         recovering with;
         auto asking = with.near.request(q::declare{.queue = "other"}, use_future);
