@@ -9,7 +9,8 @@ import subprocess
 import pika
 
 import worker_support
-from harness.paths import PRODUCER
+from admin_support import WITHIN
+from harness.paths import PRODUCER, TASKWIRE
 from worker_support import Gate, WorkerCase, until, until_childless
 
 
@@ -113,6 +114,10 @@ class Commands(WorkerCase):
         while b"end\n" not in process.stderr.readline():
             pass
         until_childless(process)
+        # The roll call is a round trip, so the worker has handled the command's end when it answers.
+        status = subprocess.run([TASKWIRE, "status", "--json", *WITHIN, "--url", self.broker, self.queue],
+                                capture_output=True, check=True, timeout=worker_support.PATIENCE_S)
+        self.assertEqual(json.loads(status.stdout)["running"], 1)
         process.send_signal(signal.SIGKILL)
         self.until_count(1)
 
