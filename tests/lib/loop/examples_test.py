@@ -137,7 +137,8 @@ class Examples(unittest.TestCase):
                 relay.send(["quit"])
                 log = ending.result()[1].decode()
                 self.assertEqual(relay.process.returncode, 0, log)
-                self.assertIn("CONNECTION_FORCED", log)
+                # RabbitMQ resets the socket right after its connection.close, which can discard that frame.
+                self.assertRegex(log, "CONNECTION_FORCED|the connection was lost")
                 with channel_at(relay.url) as channel:
                     self.assertEqual(channel.basic_get("inbox"), (None, None, None))
 
