@@ -592,12 +592,15 @@ class DeadLetters(FailedCase):
         self.assertRegex(err, f"(?s)deleted dead letters of '{self.other}'.*1 deleted")
 
     def test_the_first_900_messages_decide(self):
+        # RabbitMQ 3.13 removes a death record that lacks one of these fields.
+        death = {"count": 1, "exchange": "", "routing-keys": ["key"], "time": datetime.datetime(2020, 1, 1)}
         unconfirmed = self.connection.channel()
         for other_count, summary in ((899, "1 retried"), (900, "901 retried")):
             self.channel.queue_purge(self.failed)
             for queue in [self.other] * other_count + [self.queue]:
                 unconfirmed.basic_publish("", self.failed, b"", pika.BasicProperties(headers={
-                    "x-death": [{"queue": "wait", "reason": "expired"}, {"queue": queue, "reason": "rejected"}]}))
+                    "x-death": [{**death, "queue": "wait", "reason": "expired"},
+                                {**death, "queue": queue, "reason": "rejected"}]}))
             self.until_count(other_count + 1, self.failed)
             self.assertEqual(self.run_failed("retry", "all")[1].splitlines()[-1], summary)
 
