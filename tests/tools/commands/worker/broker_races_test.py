@@ -49,6 +49,12 @@ class Script(ProcessCase):
         self.assertIn("trying again", err)
         self.assertIn("reconnected after", err)
 
+    def test_a_broker_that_goes_silent_at_the_first_question_is_waited_for(self):
+        self.serve({DECLARE: first_then(lambda _channel: [], DECLARE), CONSUME: self.gives_a_task})
+        out, err = self.work("--heartbeat", "1s", "--once", "q", "cat")
+        self.assertEqual(out, b"task")
+        self.assertIn("reconnected after", err)
+
     def test_a_broker_that_shuts_down_between_two_questions_is_waited_for(self):
         for last in (CHANNEL_OPEN, DECLARE, CHANNEL_CLOSE):
             def shuts_down(channel, last=last):
