@@ -137,8 +137,7 @@ class Examples(unittest.TestCase):
                 relay.send(["quit"])
                 log = ending.result()[1].decode()
                 self.assertEqual(relay.process.returncode, 0, log)
-                # RabbitMQ resets the socket right after its connection.close, which can discard that frame.
-                self.assertRegex(log, "CONNECTION_FORCED|the connection was lost")
+                self.assertIn("CONNECTION_FORCED", log)
                 with channel_at(relay.url) as channel:
                     self.assertEqual(channel.basic_get("inbox"), (None, None, None))
 
