@@ -14,12 +14,17 @@ import pika
 from harness.broker import own_broker
 from harness.paths import LIB, LOOP_PROGRAMS
 from harness.process import spawn
+from harness.waiting import until
 
 PROGRAMS = LOOP_PROGRAMS
 PATIENCE_S = 180
 HEARTBEAT_S = 3
 # Far more than a pipe holds, so a relay's loop stalls whenever the test stops reading.
 BODIES = [f"{number:04}".ljust(1000, "x") for number in range(1000)]
+PREFETCH_COUNT = 64  # of a relay
+# Erlang: the numbers of unacknowledged deliveries and of unconfirmed publishes, over all channels.
+UNSETTLED_COUNTS = """[lists:sum([Count || [{_, Count}] <- rabbit_channel:info_all([Item])])
+    || Item <- [messages_unacknowledged, messages_unconfirmed]]"""
 
 
 @contextlib.contextmanager
@@ -54,6 +59,11 @@ class Relay:
             output = self.process.stdout.read(size)
             assert output, self.process.stderr.read()
             size -= len(output)
+
+    def is_stalled(self):
+        """True if the pipe of its stdout is full."""
+        with open(f"/proc/{self.process.pid}/fd/1", "wb") as pipe:
+            return not select.select([], [pipe], [], 0)[1]
 
     def has_logged(self):
         return bool(select.select([self.process.stderr], [], [], 0)[0])
@@ -128,6 +138,13 @@ class Examples(unittest.TestCase):
             relay.read(300_000)
             self.assertFalse(relay.has_logged(), f"{relay.name} has lost its connection")
 
+        # At a shutdown, RabbitMQ resets each socket right after it has written connection.close. If the kernel is still
+        # sending earlier frames, that frame is never sent. So wait until the broker has nothing left to send.
+        def is_quiet():
+            return (all(map(Relay.is_stalled, relays))
+                    and self.node.call(f"[{PREFETCH_COUNT * len(relays)}, 0] == {UNSETTLED_COUNTS}.") == "true")
+
+        until(is_quiet, "the relays to stall again", patience_s=PATIENCE_S)
         self.broker("restart")
         readers = self.enterContext(concurrent.futures.ThreadPoolExecutor())
         endings = [readers.submit(relay.process.communicate, timeout=PATIENCE_S) for relay in relays]
