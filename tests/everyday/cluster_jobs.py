@@ -136,7 +136,7 @@ async def shared_jobs(trial, backups):
 
 
 async def await_right_status(trial, queue, workers):
-    """A worker of the earlier program need not answer."""
+    """Returns the status. A worker of the earlier program need not answer."""
     alive = {each.popen.pid for each in workers}
     required = {each.popen.pid for each in workers[:2]}
     while trial.time_left() > 0:
@@ -146,7 +146,7 @@ async def await_right_status(trial, queue, workers):
             found = json.loads(status.stdout())
             listed = [each["pid"] for each in found["workers"] or ()]
             if found["ready"] is not None and required <= set(listed) <= alive and len(set(listed)) == len(listed):
-                return
+                return found
         await asyncio.sleep(1)
     trial.give_up("status to be right")
 
@@ -161,8 +161,9 @@ async def operator(trial, mails):
     await trial.lose_node()
 
     wait = await trial.start("wait", mails, status=1)  # for the cancelled task
-    await await_right_status(trial, mails, workers)
+    status = await await_right_status(trial, mails, workers)
     trial.seconds[STATUS] = time.monotonic() - trial.outage.start_time
+    trial.expect("status shows ready tasks", status["ready"] > 0, True)
     await trial.cancel(mails, unwanted, ids[unwanted])
     trial.expect("exit status of wait while a task runs", wait.status, None)
     await trial.complete_tasks()

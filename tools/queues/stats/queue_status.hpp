@@ -24,7 +24,7 @@ enum class queue_state { available, missing, unavailable, forbidden };
 /// is that basic.get can fetch a task that is just arriving.
 enum class rigor {
     light,  // counts of zero are not verified
-    usual,  // zeros are verified with basic.get, unless workers are active
+    usual,  // zeros are verified with basic.get, unless the workers make them plausible
     proven, // all zeros are verified, and the retry queues of round_delays() are tried
     /// Like proven, and queues that were missing are checked again. An empty work queue is verified
     /// even if it has consumers; see proof::always.

@@ -187,9 +187,10 @@ asio::awaitable<void> status_reader::read_pause_of(queue_status& status) {
 }
 
 /// Runs the roll call, and repeats it briefly while a queue has more unexplained consumers or
-/// silent workers than at the last read. Such a mismatch is often transient: the consumer count and
-/// the answers are taken at different moments, workers start and stop in between, and a quorum
-/// queue counts each fetched task as a consumer.
+/// silent workers than at the last read, or while the workers contradict its count. Such a mismatch
+/// is often transient: the consumer count and the answers are taken at different moments, workers
+/// start and stop in between, and a quorum queue counts each fetched task as a consumer. A count
+/// that stays contradicted is verified.
 asio::awaitable<void> status_reader::find_workers(std::vector<queue_status*> queues, rigor effort) {
     queues = co_await call_roll(queues, effort);
     for (const queue_status* each : queues) // a new consumer may be the first worker
@@ -202,6 +203,9 @@ asio::awaitable<void> status_reader::find_workers(std::vector<queue_status*> que
         co_await pause.wait_for(recount_pause);
         queues = co_await call_roll(queues, effort);
     }
+    for (queue_status* each : queues)
+        if (is_count_contradicted(*each, effort))
+            co_await count_ready_tasks(*each, rigor::proven);
 }
 
 /// Runs one roll call, and counts the ready tasks. Returns the queues whose roll call should be
@@ -219,7 +223,9 @@ status_reader::call_roll(std::vector<queue_status*> queues, rigor effort) {
         queue_status& each = *queues[index];
         add_answers(each, std::move(calls[index]));
         co_await count_ready_tasks(each, effort);
-        if (each.silent_workers && each.unexplained_count() > histories_[each.queue].unexplained)
+        const bool has_new_unexplained =
+            each.silent_workers && each.unexplained_count() > histories_[each.queue].unexplained;
+        if (has_new_unexplained || is_count_contradicted(each, effort))
             doubtful.push_back(&each);
     }
     co_return doubtful;

@@ -94,6 +94,7 @@ class status_reader {
     void add_answers(queue_status& status, roll_call call);
     void learn_from(const queue_status& status);
     asio::awaitable<void> count_ready_tasks(queue_status& status, rigor effort);
+    static bool is_count_contradicted(const queue_status& status, rigor effort);
     asio::awaitable<void> count_other_tasks(queue_status& status, rigor effort);
     std::set<std::string> timer_queues_of(const queue_status& status, bool guesses);
     /// Returns the total of the ready tasks in `queues`, and adds the queues that exist to `found`.

@@ -12,12 +12,12 @@ namespace taskwire::tools::stats {
 
 namespace {
 
-/// True if the workers' reports show that the queue has a leader, so that its counts need no check.
-/// Workers that poll a queue would notice if it had no leader.
+/// True if the workers' reports suggest that the queue has a leader, so that its counts need no
+/// check. Workers that poll a queue would notice if it had no leader; paused ones do not poll.
 bool is_vouched_for(const queue_status& status) {
     return !status.workers.empty() &&
            std::ranges::none_of(status.workers, [](const worker_report& each) {
-               return each.is_queue_unavailable ||
+               return each.is_queue_unavailable || each.is_paused ||
                       (each.consumers > 0 && each.running + each.prefetched == 0);
            });
 }
@@ -56,6 +56,13 @@ asio::awaitable<void> status_reader::count_ready_tasks(queue_status& status, rig
         status.state = is_refused ? queue_state::forbidden : queue_state::unavailable;
         status.problem = advise_on(fault, status.queue);
     }
+}
+
+/// True if an unverified count has found no tasks and no consumers, although workers report that
+/// they have consumers. Those may have ended since, or the queue's leader is busy or missing.
+bool status_reader::is_count_contradicted(const queue_status& status, rigor effort) {
+    return effort == rigor::usual && is_vouched_for(status) && status.ready == 0U &&
+           status.consumers == 0U && status.sum(&worker_report::consumers) > 0;
 }
 
 /// Returns the retry and lease queues whose tasks count as waiting. The lease queue of a running

@@ -8,7 +8,8 @@ import time
 
 import worker_support
 from admin_support import WITHIN, AdminCase
-from worker_support import until
+from scripted_broker import DECLARE, GET, short
+from worker_support import OwnBrokerCase, until
 
 HOUR_MS = 3_600_000
 
@@ -121,6 +122,76 @@ class Status(AdminCase):
         self.start("--must-exist", self.queue, "cat").stdout.read(4)
         self.until_status(workers=0, other_consumers=1)
         self.assertFalse(self.exists(self.queue + ".roll-call"))
+
+
+class Leader(AdminCase, OwnBrokerCase):
+    """A quorum queue reports no tasks and no consumers while its leader is missing or busy."""
+
+    def on_leader(self, action):
+        """Evaluates Erlang in which `L` is the name of the leader's process."""
+        name = f'rabbit_misc:r(<<"/">>, queue, <<"{self.queue}">>)'
+        self.node.call(f"{{ok, Q}} = rabbit_amqqueue:lookup({name}), {{L, _}} = amqqueue:get_pid(Q), {action}.")
+
+    def start_busy_worker(self):
+        gate = self.gate()
+        self.produce("running", "ready", "ready")
+        self.start(self.queue, "--shell", gate.shell())
+        gate.await_begun()
+        self.until_status(workers=1, running=1, ready=2)
+
+    def check_unavailable_without_leader(self):
+        self.on_leader("ok = ra:stop_server(quorum_queues, {L, node()})")
+        output, errors = self.taskwire("status", "--json", *WITHIN, self.queue, expect=69)
+        found = json.loads(output)
+        self.assertEqual((found["state"], found["ready"], len(found["workers"])), ("unavailable", None, 1))
+        self.assertIn("has no responsive leader", errors)
+
+    def test_a_busy_worker_does_not_hide_a_missing_leader(self):
+        self.start_busy_worker()
+        self.check_unavailable_without_leader()
+
+    def test_a_paused_worker_does_not_hide_a_missing_leader(self):
+        self.produce()
+        self.start(self.queue, "true")
+        self.until_status(workers=1)
+        self.taskwire("pause", *WITHIN, self.queue)
+        self.until_status(workers=1, consumers=0)
+        self.produce("ready")
+        self.check_unavailable_without_leader()
+
+    def status_without_a_get(self, before_count):
+        """Calls `before_count` with the number of each passive declaration of the queue, from 1."""
+        requests = []
+
+        def observe(method_id, frame):
+            if method_id in (DECLARE, GET) and short(self.queue.encode()) in frame:
+                requests.append(method_id)
+                before_count(requests.count(DECLARE))
+
+        output, _ = self.through_proxy(observe, "status", "--json", *WITHIN, self.queue)
+        self.assertNotIn(GET, requests)
+        return json.loads(output)
+
+    def test_a_leader_that_was_busy_is_asked_again(self):
+        self.start_busy_worker()
+        found = self.status_without_a_get(
+            lambda number: self.on_leader("sys:suspend(L)" if number == 1 else "sys:resume(L)"))
+        self.assertEqual(found["ready"], 2)
+
+    def test_a_fetched_task_that_ends_after_the_roll_call_causes_no_get(self):
+        def end_task(number):
+            if number == 1:
+                gate.let_go()
+                until(lambda: self.channel.queue_declare(self.queue, passive=True).method.consumer_count == 0,
+                      "the task to end")
+
+        gate = self.gate()
+        self.produce("running")
+        self.start("--queue", f"{self.queue},{self.failed}", "--shell", gate.shell())
+        gate.await_begun()
+        self.until_status(workers=1, running=1, consumers=1)
+        found = self.status_without_a_get(end_task)
+        self.assertEqual((found["ready"], found["running"]), (0, 0))
 
 
 class Stderr(AdminCase):
