@@ -12,6 +12,7 @@ namespace {
 constexpr auto flushing_cancel = "1 basic.cancel consumer_tag=c";
 constexpr auto channel_bye = "1 channel.close reply_code=200 reply_text=bye";
 constexpr auto connection_bye = "0 connection.close reply_code=200 reply_text=bye";
+constexpr std::string_view huge_frame_head{"\x03\0\x01\xff\xff\xff\xff", 7};
 
 script acknowledged(int count, script talk = consuming()) {
     for (int each = 1; each <= count; ++each) {
@@ -72,21 +73,35 @@ TEST_CASE("connection.close awaits the end of a channel that may hold settlement
 }
 
 TEST_CASE("a frame that is too large is answered with the connection.close that was still due") {
-    using namespace std::string_literals;
     auto talk = acknowledged(33);
     talk.client([](world& state) { state.close(); })
         .expect(flushing_cancel)
         .expect(channel_bye)
         .event("channel_closed 1.1 the connection is closed");
-    const auto huge_frame_head = "\x03\0\x01\xff\xff\xff\xff"s;
     SUBCASE("before the channel has ended") {
-        talk.server(huge_frame_head).expect("0 connection.close reply_code=501 ...");
+        talk.server(std::string{huge_frame_head}).expect("0 connection.close reply_code=501 ...");
     }
     SUBCASE("but not with a second one") {
         talk.server(method(1, spec::channel::close_ok{})).expect(connection_bye);
-        talk.server(huge_frame_head);
+        talk.server(std::string{huge_frame_head});
     }
     talk.event("closed a frame is larger than was negotiated ...").replay_once();
+}
+
+TEST_CASE("a frame that is too large does not drop a queued acknowledgement and connection.close") {
+    consuming()
+        .server(delivery(1))
+        .event(delivered(1))
+        .client([](world& state) {
+            state.send(one, ack{1});
+            state.close();
+            state.receive(huge_frame_head); // before the next write
+        })
+        .expect("1 basic.ack delivery_tag=1")
+        .expect(connection_bye)
+        .event("channel_closed 1.1 the connection is closed")
+        .event("closed a frame is larger than was negotiated ...")
+        .replay();
 }
 
 namespace {

@@ -233,10 +233,11 @@ void connection::out_of_step(const frame_scan& scan) {
     if (state_ == connection_state::start && unread.front() == tls_alert)
         return hang_up({errc::tls_required, "it answers with a TLS alert", true, {}});
     close_reason why{scan.fault, make_error_code(scan.fault).message(), false, {}};
-    const bool may_send_close = state_ == connection_state::open || !flushing_.empty();
-    if (scan.fault != errc::frame_too_large || !may_send_close)
+    const bool is_open = state_ == connection_state::open;
+    if (scan.fault != errc::frame_too_large || (!is_open && state_ != connection_state::closing))
         return hang_up(std::move(why));
-    close_with_error(reply_code::frame_error, "a frame exceeds the negotiated size", {}, why);
+    if (is_open || !flushing_.empty()) // else connection.close is already queued or sent
+        close_with_error(reply_code::frame_error, "a frame exceeds the negotiated size", {}, why);
     die(std::move(why));
 }
 
