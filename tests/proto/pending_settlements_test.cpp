@@ -18,7 +18,7 @@ script acknowledged(int count, script talk = consuming()) {
     for (int each = 1; each <= count; ++each) {
         const auto tag = static_cast<std::uint64_t>(each);
         talk.server(delivery(tag)).event(delivered(each));
-        talk.client([tag](world& w) { w.send(one, ack{tag}); });
+        talk.client([tag](world& w) { CHECK(!w.send(one, ack{tag})); });
         talk.expect("1 basic.ack delivery_tag=" + std::to_string(tag));
     }
     return talk;
@@ -93,7 +93,7 @@ TEST_CASE("a frame that is too large does not drop a queued acknowledgement and 
         .server(delivery(1))
         .event(delivered(1))
         .client([](world& state) {
-            state.send(one, ack{1});
+            CHECK(!state.send(one, ack{1}));
             state.close();
             state.receive(huge_frame_head); // before the next write
         })
