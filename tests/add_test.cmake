@@ -22,9 +22,6 @@ endforeach()
 # Words for the tests' commands.
 set(python /usr/bin/python3) # Debian's: it finds python3-pika
 set(taskwire $<TARGET_FILE:taskwire-cli>)
-foreach(subcommand IN ITEMS producer worker bench)
-    set(${subcommand} $<TARGET_FILE_DIR:taskwire-cli>/taskwire-${subcommand})
-endforeach()
 set(broker_sh ${CMAKE_CURRENT_LIST_DIR}/support/broker.sh)
 set(on_broker_sh ${CMAKE_CURRENT_LIST_DIR}/support/on_broker.sh)
 set(on_version_sh ${CMAKE_CURRENT_LIST_DIR}/support/on_version.sh)

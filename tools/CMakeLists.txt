@@ -69,22 +69,9 @@ foreach(name IN LISTS folder_names)
     list(APPEND archives $<TARGET_FILE:taskwire::tools_${name}>)
 endforeach()
 
-# Symbolic links to the program. When called by one of these names, it runs that subcommand.
-set(link_names taskwire-producer taskwire-worker taskwire-bench)
-function(taskwire_add_links program)
-    foreach(name IN LISTS link_names)
-        add_custom_command(TARGET ${program} POST_BUILD COMMAND ${CMAKE_COMMAND} -E create_symlink
-            taskwire $<TARGET_FILE_DIR:${program}>/${name})
-    endforeach()
-endfunction()
-
 add_executable(taskwire-cli main/main.cpp)
 set_target_properties(taskwire-cli PROPERTIES OUTPUT_NAME taskwire)
 target_link_libraries(taskwire-cli PRIVATE taskwire::tools_main)
-taskwire_add_links(taskwire-cli)
-foreach(name IN LISTS link_names)
-    add_custom_target(${name} DEPENDS taskwire-cli)
-endforeach()
 
 # A script may start a tool for each task, and loading the shared C++ runtime takes a fifth of such
 # a run, so the runtime is linked statically. OpenSSL stays shared, for its security updates.

@@ -11,9 +11,8 @@ HEADS = ["command", "tasks", "wall, s", "CPU, s", "wall of amqp-tools'", "CPU of
 
 
 def missing(folder):
-    for each in ("taskwire-producer", "taskwire-worker"):
-        if not (pathlib.Path(folder) / each).exists():
-            return f"build the target {each}, or say with --tools where it is"
+    if not (pathlib.Path(folder) / "taskwire").exists():
+        return "build the target taskwire-cli, or say with --tools where the program is"
     return None if shutil.which("amqp-consume") else "apt-get install amqp-tools"
 
 
@@ -23,11 +22,11 @@ def publish(bench, broker, command, count):
         return measuring.timed(bench, command, stdin=lines.stdout, stderr=subprocess.DEVNULL)
 
 
-def consume(bench, broker, producer, command, count):
+def consume(bench, broker, program, command, count):
     broker.empty_queue()
     with subprocess.Popen(["seq", str(count)], stdout=subprocess.PIPE) as lines:
-        subprocess.run([producer, "-q", "-u", broker.url, measuring.QUEUE], stdin=lines.stdout,
-                       check=True)
+        subprocess.run([program, "producer", "-q", "-u", broker.url, measuring.QUEUE],
+                       stdin=lines.stdout, check=True)
     with tempfile.TemporaryFile() as out:
         result = measuring.timed(bench, command, stdout=out, stderr=subprocess.DEVNULL)
         out.seek(0)
@@ -41,9 +40,9 @@ def commands(folder, url, count):
     """Pairs of commands: description, ours, theirs."""
     queue = measuring.QUEUE
     return {
-        "publish": ([f"{folder}/taskwire-producer", "-q", "-u", url, queue],
+        "publish": ([f"{folder}/taskwire", "producer", "-q", "-u", url, queue],
                     ["amqp-publish", "-u", url, "-r", queue, "-p", "-l"]),
-        "consume": ([f"{folder}/taskwire-worker", "-q", "-u", url, "--exit-when-empty",
+        "consume": ([f"{folder}/taskwire", "worker", "-q", "-u", url, "--exit-when-empty",
                      "--prefetch", "256", queue],
                     ["amqp-consume", "-u", url, "-q", queue, "-p", "256", "-c", str(count), "cat"]),
     }
@@ -75,7 +74,6 @@ def measure(bench, broker, folder, messages, repetitions):
                 if kind == "publish":
                     results.append(publish(bench, broker, command, count))
                 else:
-                    results.append(consume(bench, broker, f"{folder}/taskwire-producer", command,
-                                           count))
+                    results.append(consume(bench, broker, f"{folder}/taskwire", command, count))
         rows += rows_of(runs, count, broker.url)
     return measuring.markdown(HEADS, rows)

@@ -261,8 +261,7 @@ def arguments():
     parser.add_argument("--output", metavar="FILE", help="for the tables, instead of stdout")
     parser.add_argument("--raw", metavar="FILE", help="for every run's values, in JSON")
     parser.add_argument("--tools", metavar="FOLDER",
-                        help="where taskwire-producer and taskwire-worker are "
-                             "(FOLDER/../../tools)")
+                        help="where the program taskwire is (FOLDER/../../tools)")
     parser.add_argument("--no-install", action="store_true",
                         help="leave amqplib out if npm would have to fetch it")
     parser.add_argument("--client-core", default="0")

@@ -58,7 +58,7 @@ class Comparisons:
                                  [[name, *cells(name, 0), *cells(name, 1)] for name in runs]), flush=True)
 
     def tool(self, name, words, folder=None):
-        return [f"{folder or self.options.folder}/taskwire-{name}", "-q", "-u", self.broker.url,
+        return [f"{folder or self.options.folder}/taskwire", name, "-q", "-u", self.broker.url,
                 *words.split()]
 
     def produce(self, count, form=BODY, words=""):

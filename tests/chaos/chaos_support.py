@@ -62,13 +62,13 @@ class Tools:
 
     def producer(self, url, name):
         # The body's hash as id: a task fed again after a kill has the same id.
-        return [PRODUCER, "--url", url, "--heartbeat", "2s", "--id", "sha256", "--print",
+        return [*PRODUCER, "--url", url, "--heartbeat", "2s", "--id", "sha256", "--print",
                 "id", "-W", "500", name]
 
     def worker(self, url, name, index, ledger):
         # Whoever is first creates a queue that was deleted. On one node RabbitMQ 3.10.8 may leave a
         # quorum queue without a leader after a kill.
-        shared = [WORKER, "--url", url, "--heartbeat", "2s", "--queue-type", "classic"]
+        shared = [*WORKER, "--url", url, "--heartbeat", "2s", "--queue-type", "classic"]
         if index == 0 or LONG:  # a body alone does not show a redelivery
             return [*shared, "-j", "2", name, "--shell", "read -r body; printf '%s %s %s\\n' "
                     f"\"$body\" \"$TASK_REDELIVERED\" \"$TASK_ID\" >>{ledger}"]
@@ -79,7 +79,7 @@ class AllFeatures(Tools):
     """Its workers have a second queue, a rate and batches, so their channels change all the time."""
 
     def worker(self, url, name, index, ledger):
-        return [WORKER, "--url", url, "--heartbeat", "2s", "--queue-type", "classic", "-j", "3",
+        return [*WORKER, "--url", url, "--heartbeat", "2s", "--queue-type", "classic", "-j", "3",
                 "--queue", "spare", "--queue", name, *["--strict"] * (index % 2), "--rate", "300/s",
                 "--batch", "20", "--batch-wait", "50ms", "--health", f"{ledger}.sock", "--log-format", "json",
                 "--shell", "while read -r body && IFS=\\\" read -r _ _ _ id _ <&3; do "

@@ -34,7 +34,7 @@ LEAVING = "confirms nothing"  # in the message of each reconnect
 
 class DefaultTools(Tools):
     def producer(self, url, name):
-        return [PRODUCER, "--url", url, "--id", "sha256", "--print", "id", name]
+        return [*PRODUCER, "--url", url, "--id", "sha256", "--print", "id", name]
 
 
 class RecommendedLibrary(Library):
@@ -73,7 +73,7 @@ class Site:
         return self.programs[-1]
 
     def produce(self, node, *arguments):
-        producer = self.start(PRODUCER, "--url", self.urls[node], "--create", *arguments)
+        producer = self.start(*PRODUCER, "--url", self.urls[node], "--create", *arguments)
         self.until(lambda: producer.popen.poll() is not None, "a producer")
         producer.check_end({0})
 
@@ -111,10 +111,10 @@ def start_limited_workers(site):
                f"echo start $name >>{site.folder}/runs; sleep 900 & wait")
     options = ("--shared-jobs", "1", "--on-lost", "kill", "backups", "--shell", command)
     site.produce(0, "backups", "first")
-    holder = site.start(WORKER, "--url", site.urls[0], *options)
+    holder = site.start(*WORKER, "--url", site.urls[0], *options)
     site.until(lambda: os.path.exists(f"{site.folder}/runs"), "the first backup")
     site.produce(0, "backups", "second")
-    rival = site.start(WORKER, "--url", site.urls[1], *options)
+    rival = site.start(*WORKER, "--url", site.urls[1], *options)
     site.until(lambda: "is reached" in rival.said(), "a worker that waits for the permit")
     return holder
 
@@ -127,7 +127,7 @@ def runs_of(site):
 def start_idle_worker(site):
     """Its queue has its leader on the first node. A failed task keeps `wait` from checking the failed queue."""
     site.produce(0, "idle", "bad")
-    worker = site.start(WORKER, "--url", site.urls[0], "--retry", "none", "idle", "false")
+    worker = site.start(*WORKER, "--url", site.urls[0], "--retry", "none", "idle", "false")
     waiting = site.start(TASKWIRE, "wait", "--url", site.urls[0], "idle")
     site.until(lambda: waiting.popen.poll() is not None, "the failed task")
     waiting.check_end({1})

@@ -76,7 +76,7 @@ class Rolling:
     def __init__(self, folder, nodes, arguments):
         self.nodes = nodes
         for kind in TYPES:  # the last node is the home of the classic queue
-            subprocess.run([PRODUCER, "--url", self.nodes[-1].url, "--create", "--queue-type",
+            subprocess.run([*PRODUCER, "--url", self.nodes[-1].url, "--create", "--queue-type",
                             kind, kind], stdin=subprocess.DEVNULL, check=True)
         urls = [each.url for each in self.nodes]
         self.fleet = Fleets(folder, Patient(), urls, arguments.rate)

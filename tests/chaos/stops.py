@@ -48,7 +48,7 @@ class Stops:
     def start(self, command, *options):
         """It dies with this script."""
         return subprocess.Popen(
-            ["setpriv", "--pdeathsig", "KILL", WORKER, "--url", self.url, "-j", str(SLOTS),
+            ["setpriv", "--pdeathsig", "KILL", *WORKER, "--url", self.url, "-j", str(SLOTS),
              *options, self.queue, "--shell", command],
             stdin=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True)
 

@@ -61,7 +61,7 @@ class Debian(PackageCase):
         begun = time.monotonic()
         shell("apt-get -y install ./taskwire_*.deb")
         shell(f"taskwire producer --create {self.queue} world")
-        self.assertEqual(shell(f"taskwire-worker -q --once {self.queue} echo hello {{}}"), "hello world\n")
+        self.assertEqual(shell(f"taskwire worker -q --once {self.queue} echo hello {{}}"), "hello world\n")
         print(f"{suite}: three commands, {time.monotonic() - begun:.1f} s")
         shell("apt-get -y install ./libtaskwire-dev_*.deb")
         if LONG:  # a compiler takes a minute to install

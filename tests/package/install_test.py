@@ -18,10 +18,10 @@ class Install(PackageCase):
         prefix = self.install("tools")
         self.assertEqual(sorted(os.listdir(prefix)), ["bin", "lib", "share"])
         self.assertTrue(os.access(prefix / "lib/systemd/system-generators/taskwire-generator", os.X_OK))
-        self.assertNotRegex(run("ldd", prefix / "bin/taskwire-worker"), "libfmt|libhttp_parser")
-        self.assertNotRegex(run("ldd", prefix / "bin/taskwire-producer"), r"libstdc|libm\.")  # slow to load
+        self.assertNotRegex(run("ldd", prefix / "bin/taskwire"), "libfmt|libhttp_parser")
+        self.assertNotRegex(run("ldd", prefix / "bin/taskwire"), r"libstdc|libm\.")  # slow to load
         self.assertRegex(run("man", "-M", prefix / "share/man", "-aw", "taskwire"), r"taskwire\.1\n.*taskwire\.7")
-        self.assertEqual(os.readlink(prefix / "bin/taskwire-worker"), "taskwire")
+        self.assertEqual(os.listdir(prefix / "bin"), ["taskwire"])
         shutil.move(BUILD / "install_manifest_tools.txt", self.folder)  # no other is to be removed
         run("cmake", "-P", SOURCE / "lib/cmake/TaskwireUninstall.cmake", cwd=self.folder)
         self.assertEqual([each for each in prefix.rglob("*") if each.is_file() or each.is_symlink()], [])

@@ -81,7 +81,7 @@ class Static(PackageCase):
         os.mkfifo(root / "gate", 0o644)
         enter = inside(root, settings["USER"])
         self.assertNotEqual(settings["USER"].split(":")[0], "0")
-        run(*enter, BIN + "taskwire-producer", *options, "--create", self.queue, "task")
+        run(*enter, BIN + "taskwire", "producer", *options, "--create", self.queue, "task")
         worker = self.enterContext(subprocess.Popen(
             [*enter, *json.loads(settings["ENTRYPOINT"]), *options, self.queue, "--shell",
              'read -r body; echo "$PPID"; read -r go </gate; echo "$body"'],
@@ -95,16 +95,15 @@ class Static(PackageCase):
 
     def test_the_tarball_is_whole(self):
         self.assertRegex(run("file", self.folder / "bin/taskwire"), "static-pie linked.*, stripped")
-        for tool in ("producer", "worker", "bench"):
-            self.assertEqual(os.readlink(self.folder / f"bin/taskwire-{tool}"), "taskwire")
-            self.assertTrue((self.folder / f"share/man/man1/taskwire-{tool}.1").exists())
+        self.assertEqual(os.listdir(self.folder / "bin"), ["taskwire"])
+        self.assertTrue((self.folder / "share/man/man1/taskwire-worker.1").exists())
         self.assertTrue((self.folder / "lib/systemd/system/taskwire-worker@.service").exists())
 
     def test_an_image_without_authorities_names_the_option_for_them(self):
         for target in ("bare", "slim"):
             with self.subTest(target):
                 root, settings = self.build_image(target)
-                error = run(*inside(root), BIN + "taskwire-producer", "-u", self.tls_url, "q", "task", expect=69)
+                error = run(*inside(root), BIN + "taskwire", "producer", "-u", self.tls_url, "q", "task", expect=69)
                 self.assertIn("no trusted certificates were found", error)
                 self.assertIn("--cacert", error)
                 put(root, "/ca.pem", self.authority)
@@ -125,9 +124,10 @@ class Static(PackageCase):
         conf = self.folder / "openssl.cnf"
         conf.write_text(OPENSSL_CONF)
         how = {"env": {**os.environ, "OPENSSL_CONF": conf, "AMQP_URL": shared_broker.do("tls-url").strip()}}
-        produce = [self.folder / "bin/taskwire-producer", "--create", self.queue, "task"]
+        produce = [self.folder / "bin/taskwire", "producer", "--create", self.queue, "task"]
         run(*produce, **how)
-        maps = run(self.folder / "bin/taskwire-worker", "--once", self.queue, "--shell", "cat /proc/$PPID/maps", **how)
+        maps = run(self.folder / "bin/taskwire", "worker", "--once", self.queue, "--shell", "cat /proc/$PPID/maps",
+                   **how)
         self.assertIn("bin/taskwire", maps)
         self.assertNotRegex(maps, r"\.so\b")
         conf.write_text(OPENSSL_CONF + "MaxProtocol = TLSv1.1\n")
@@ -135,16 +135,16 @@ class Static(PackageCase):
 
     def test_the_openssl_modules_of_another_system_do_not_crash_it(self):
         root = self.new_root("trixie")
-        put(root, BIN + "taskwire-producer", self.folder / "bin/taskwire-producer")
+        put(root, BIN + "taskwire", self.folder / "bin/taskwire")
         put(root, "/openssl.cnf", OPENSSL_CONF)
-        run(*inside(root), BIN + "taskwire-producer", "--create", "--id", "sha256", self.queue, "task",
+        run(*inside(root), BIN + "taskwire", "producer", "--create", "--id", "sha256", self.queue, "task",
             env={**os.environ, "OPENSSL_CONF": "/openssl.cnf"})
 
     def test_authorities_that_the_user_has_chosen_are_the_only_ones(self):
         root, _ = self.build_image("bare")
         put(root, "/etc/ssl/cert.pem", self.authority)
         put(root, "/chosen.pem", BUILD / "certificates/other-ca.pem")
-        run(*inside(root), BIN + "taskwire-producer", "-u", self.tls_url, "q", "task", expect=69,
+        run(*inside(root), BIN + "taskwire", "producer", "-u", self.tls_url, "q", "task", expect=69,
             env={**os.environ, "SSL_CERT_FILE": "/chosen.pem"})
 
 

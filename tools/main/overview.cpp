@@ -70,10 +70,7 @@ command_table manual_table() {
                               {"taskwire worker --once greetings echo hello {}", "run it"}},
                  .description = {"The producer publishes tasks to a queue, and workers run a "
                                  "command for each of them. Delivery is at-least-once: a task can "
-                                 "run more than once, so make commands idempotent.",
-                                 "taskwire-producer, taskwire-worker and taskwire-bench are links "
-                                 "to taskwire that run the subcommand of that name. A copy under "
-                                 "one of these names does the same."}},
+                                 "run more than once, so make commands idempotent."}},
         .groups = {{"Options",
                     {{"-h,--help", {.target = built_in::help}, "List the subcommands"},
                      {"--version", {.target = built_in::version}, "Print the version"}}}}};

@@ -29,24 +29,23 @@
 namespace taskwire::tools {
 
 std::span<const subcommand> subcommands() {
-    static constexpr std::array all{
-        subcommand{"producer", producer::run, producer::manual_table, "taskwire-producer"},
-        subcommand{"worker", worker::run, worker::manual_table, "taskwire-worker"},
-        subcommand{"schedule", schedule::run, schedule::manual_table},
-        subcommand{"status", admin::run_status, admin::status_table},
-        subcommand{"top", admin::run_top, admin::top_table},
-        subcommand{"wait", admin::run_wait, admin::wait_table},
-        subcommand{"peek", admin::run_peek, admin::peek_table},
-        subcommand{"move", admin::run_move, admin::move_table},
-        subcommand{"cancel", admin::run_cancel, admin::cancel_table},
-        subcommand{"purge", admin::run_purge, admin::purge_table},
-        subcommand{"delete", admin::run_delete, admin::delete_table},
-        subcommand{"pause", admin::run_pause, admin::pause_table},
-        subcommand{"resume", admin::run_resume, admin::resume_table},
-        subcommand{"failed", failed::run, failed::manual_table, nullptr, true},
-        subcommand{"topology", topology::run, topology::manual_table, nullptr, true},
-        subcommand{"check", checking::run, checking::manual_table, nullptr, true},
-        subcommand{"bench", bench::run, bench::manual_table, "taskwire-bench"}};
+    static constexpr std::array all{subcommand{"producer", producer::run, producer::manual_table},
+                                    subcommand{"worker", worker::run, worker::manual_table},
+                                    subcommand{"schedule", schedule::run, schedule::manual_table},
+                                    subcommand{"status", admin::run_status, admin::status_table},
+                                    subcommand{"top", admin::run_top, admin::top_table},
+                                    subcommand{"wait", admin::run_wait, admin::wait_table},
+                                    subcommand{"peek", admin::run_peek, admin::peek_table},
+                                    subcommand{"move", admin::run_move, admin::move_table},
+                                    subcommand{"cancel", admin::run_cancel, admin::cancel_table},
+                                    subcommand{"purge", admin::run_purge, admin::purge_table},
+                                    subcommand{"delete", admin::run_delete, admin::delete_table},
+                                    subcommand{"pause", admin::run_pause, admin::pause_table},
+                                    subcommand{"resume", admin::run_resume, admin::resume_table},
+                                    subcommand{"failed", failed::run, failed::manual_table},
+                                    subcommand{"topology", topology::run, topology::manual_table},
+                                    subcommand{"check", checking::run, checking::manual_table},
+                                    subcommand{"bench", bench::run, bench::manual_table}};
     return all;
 }
 

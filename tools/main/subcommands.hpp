@@ -12,10 +12,6 @@ struct subcommand {
     std::string_view name;
     entry_point run;
     command_table (*table)();
-    /// A program name that selects this subcommand, such as "taskwire-worker"; or null.
-    const char* link = nullptr;
-    /// True if this is also a subcommand of the worker, as in `taskwire-worker failed`.
-    bool follows_worker = false;
 };
 
 /// All subcommands, in the order in which the help lists them.

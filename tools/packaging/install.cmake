@@ -1,7 +1,5 @@
 # The component `tools` of `cmake --install`, and the target `static`.
 install(TARGETS taskwire-cli RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR} COMPONENT tools)
-list(TRANSFORM link_names PREPEND $<TARGET_FILE_DIR:taskwire-cli>/ OUTPUT_VARIABLE links)
-install(FILES ${links} DESTINATION ${CMAKE_INSTALL_BINDIR} COMPONENT tools)
 install(DIRECTORY packaging/share/man/ DESTINATION ${CMAKE_INSTALL_MANDIR} COMPONENT tools)
 install(DIRECTORY packaging/share/bash-completion packaging/share/fish packaging/share/zsh
     DESTINATION ${CMAKE_INSTALL_DATADIR} COMPONENT tools)
@@ -31,6 +29,5 @@ target_link_options(taskwire-static PRIVATE -static-pie -s -pthread -Wl,--gc-sec
 target_link_libraries(taskwire-static PRIVATE -Wl,--start-group ${archives}
     $<TARGET_FILE:taskwire_client> $<TARGET_FILE:taskwire_proto> -Wl,--end-group
     ${openssl_folder}/libssl.a ${openssl_folder}/libcrypto.a ${TASKWIRE_HTTP_PARSER_LIBRARY})
-taskwire_add_links(taskwire-static)
 add_dependencies(taskwire-static taskwire-cli)
 add_custom_target(static DEPENDS taskwire-static)

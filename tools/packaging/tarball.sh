@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Packs the static program of a build folder with its links, manual, completions and unit.
+# Packs the static program of a build folder with its manual, completions and unit.
 # Usage: tarball.sh BUILD ARCHITECTURE OUTPUT_FOLDER [SITE_FOLDER]
 set -euo pipefail
 build=$1

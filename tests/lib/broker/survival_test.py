@@ -20,14 +20,14 @@ class Survival(unittest.TestCase):
         cls.url, cls.broker = node.url, node.do
 
     def produce(self, queue, lines, *options):
-        done = subprocess.run([PRODUCER, "--url", self.url, "--create", *options, queue],
+        done = subprocess.run([*PRODUCER, "--url", self.url, "--create", *options, queue],
                               input="".join(f"{line}\n" for line in lines), text=True, timeout=60,
                               stderr=subprocess.PIPE)
         self.assertEqual(done.returncode, 0, done.stderr)
         self.assertIn(f"{len(lines)} confirmed, 0 returned", done.stderr)
 
     def work(self, queue):
-        done = subprocess.run([WORKER, "--url", self.url, "--exit-when-empty", "-j", "2", queue],
+        done = subprocess.run([*WORKER, "--url", self.url, "--exit-when-empty", "-j", "2", queue],
                               text=True, timeout=60, capture_output=True)
         self.assertEqual(done.returncode, 0, done.stderr)
         return sorted(int(line) for line in done.stdout.split())
@@ -49,7 +49,7 @@ class Survival(unittest.TestCase):
         self.produce("handed-on", ["task"])
         begun, tell = os.pipe()
         first = subprocess.Popen(
-            [WORKER, "--url", self.url, "handed-on", "--", "sh", "-c",
+            [*WORKER, "--url", self.url, "handed-on", "--", "sh", "-c",
              f"echo begun >/proc/{os.getpid()}/fd/{tell}; sleep 600"],
             stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
         try:
@@ -60,7 +60,7 @@ class Survival(unittest.TestCase):
             os.close(begun)
             os.close(tell)
         second = subprocess.run(
-            [WORKER, "--url", self.url, "--once", "handed-on", "--", "sh", "-c",
+            [*WORKER, "--url", self.url, "--once", "handed-on", "--", "sh", "-c",
              'echo "$TASK_REDELIVERED $(cat)"'], text=True, timeout=60, capture_output=True)
         self.assertEqual(second.stdout, "1 task\n", second.stderr)
         self.assertEqual(second.returncode, 0)
@@ -79,7 +79,7 @@ class Survival(unittest.TestCase):
         self.addCleanup(self.allow, 1_800_000)
         self.produce("overrun", ["task"])
         done = subprocess.run(
-            [WORKER, "--url", self.url, "--exit-when-empty", "overrun", "--", "sh", "-c",
+            [*WORKER, "--url", self.url, "--exit-when-empty", "overrun", "--", "sh", "-c",
              '[ "$TASK_REDELIVERED" = 1 ] || sleep 600; cat'], text=True, timeout=60,
             capture_output=True)
         self.assertEqual(done.stdout, "task", done.stderr)

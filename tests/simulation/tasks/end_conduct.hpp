@@ -11,7 +11,7 @@
 namespace taskwire::simulation::tasks {
 
 /// The judge of one worker's end. It sees what goes into the lifecycle and what comes out, and
-/// nothing of its state. *Source*: taskwire-worker --help, "When to end" and the exit statuses.
+/// nothing of its state. *Source*: taskwire worker --help, "When to end" and the exit statuses.
 class end_conduct {
   public:
     end_conduct(const timeline& time, const tools::scheduling::lifecycle_options& options,

@@ -12,9 +12,9 @@ BROKER_DIR = os.environ.get("TASKWIRE_BROKER_DIR", f"{BUILD}/broker")
 CERTIFICATES = os.environ.get("TASKWIRE_CERTIFICATES_DIR", f"{BUILD}/certificates")
 
 TASKWIRE = f"{BUILD}/tools/taskwire"
-PRODUCER = f"{TASKWIRE}-producer"
-WORKER = f"{TASKWIRE}-worker"
-BENCH = f"{TASKWIRE}-bench"
+PRODUCER = (TASKWIRE, "producer")
+WORKER = (TASKWIRE, "worker")
+BENCH = (TASKWIRE, "bench")
 MANUAL_GENERATOR = f"{TASKWIRE}-manual"
 
 AWAY_ANSWERS = f"{BUILD}/tests/chaos/taskwire-away-answers"

@@ -47,7 +47,7 @@ class Interop(unittest.TestCase):
 
     def test_pika_reads_every_property_of_ours(self):
         before = int(time.time())
-        printed = run(PRODUCER, "--url", URL, "--content-type", "text/plain", "--type", "resize",
+        printed = run(*PRODUCER, "--url", URL, "--content-type", "text/plain", "--type", "resize",
                       "--correlation-id", "c-1", "--reply-to", "answers", "--priority", "7",
                       "--app-id", "shop", "--ttl", "10m", "-H", "colour=blue", "-H", "n=ä",
                       "--print", "id", self.queue, "hello")
@@ -73,14 +73,14 @@ class Interop(unittest.TestCase):
 
     def test_amqp_tools_read_ours(self):
         body = bytes(range(256)) * 3
-        run(PRODUCER, "--url", URL, "-w", self.queue, stdin=body)
+        run(*PRODUCER, "--url", URL, "-w", self.queue, stdin=body)
         self.assertEqual(run("amqp-get", "--url", AMQP_TOOLS_URL, "-q", self.queue), body)
 
     def test_bodies_around_the_frame_size(self):
         for size in (0, 1, 131072 - 8, 131072 - 7, 10 * 1024 * 1024):
             body = (bytes(range(251)) * (size // 251 + 1))[:size]
             keep = ["--keep-empty"] if size == 0 else []
-            run(PRODUCER, "--url", URL, "-w", *keep, self.queue, stdin=body)
+            run(*PRODUCER, "--url", URL, "-w", *keep, self.queue, stdin=body)
             self.assertTrue(self.get()[2] == body, f"a body of {size} bytes changed")
 
     def test_our_worker_reads_pika(self):
@@ -91,7 +91,7 @@ class Interop(unittest.TestCase):
             delivery_mode=2, priority=4, correlation_id="corr", reply_to="back",
             expiration="60000", message_id="id-17", timestamp=1700000000, type="kind",
             user_id="guest", app_id="pika-test"))
-        out = run(WORKER, "--url", URL, "--once", self.queue, "--", "sh", "-c",
+        out = run(*WORKER, "--url", URL, "--once", self.queue, "--", "sh", "-c",
                   "cat <&3; echo; env | grep ^TASK_ | sort; echo BODY; od -An -tx1")
         lines = out.decode().split("\n")
         meta = json.loads(lines[0])
@@ -120,7 +120,7 @@ class Interop(unittest.TestCase):
         for body, headers in ((b"deep", {"deep": deep, "colour": "red"}), (b"next", None)):
             self.channel.basic_publish("", self.queue, body, pika.BasicProperties(
                 headers=headers, delivery_mode=2, message_id=body.decode()))
-        out = run(WORKER, "--url", URL, "--exit-when-empty", self.queue, "cat", expect=1)
+        out = run(*WORKER, "--url", URL, "--exit-when-empty", self.queue, "cat", expect=1)
         self.assertEqual(out.strip(), b"next")
         _, properties, body = self.channel.basic_get(self.queue + ".failed", auto_ack=True)
         self.assertEqual((body, properties.message_id), (b"deep", "deep"))
@@ -130,14 +130,14 @@ class Interop(unittest.TestCase):
 
     def test_our_worker_reads_amqp_tools(self):
         run("amqp-publish", "--url", AMQP_TOOLS_URL, "-r", self.queue, "-p", "-b", "from C")
-        out = run(WORKER, "--url", URL, "--exit-when-empty", self.queue)
+        out = run(*WORKER, "--url", URL, "--exit-when-empty", self.queue)
         self.assertEqual(out, b"from C\n")
 
     def test_a_parked_task_keeps_its_properties(self):
         self.channel.basic_publish("", self.queue, b"boom", pika.BasicProperties(
             headers={"k": "v"}, message_id="id-boom", content_type="text/plain", delivery_mode=2,
             correlation_id="corr"))
-        run(WORKER, "--url", URL, "--exit-when-empty", self.queue, "--", "sh", "-c",
+        run(*WORKER, "--url", URL, "--exit-when-empty", self.queue, "--", "sh", "-c",
             "echo reason >&2; exit 65", expect=1)
         method, properties, body = self.channel.basic_get(self.queue + ".failed", auto_ack=True)
         self.assertIsNotNone(method, "nothing was parked")

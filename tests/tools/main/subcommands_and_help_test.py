@@ -1,8 +1,6 @@
-"""The taskwire program: its subcommands, links such as taskwire-worker, usage errors, and -h and --help."""
-import os
+"""The taskwire program: its subcommands, usage errors, and -h and --help."""
 import pathlib
 import re
-import shutil
 import subprocess
 import tempfile
 import unittest
@@ -13,10 +11,9 @@ SUBCOMMANDS = ["producer", "worker", "schedule", "status", "top", "wait", "peek"
                "delete", "pause", "resume", "failed", "topology", "check", "bench"]
 
 
-def run(*arguments, program=TASKWIRE, expect=0, **options):
+def run(*arguments, expect=0):
     """Returns stdout, or stderr after an error."""
-    done = subprocess.run([program, *arguments], stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=60,
-                          **options)
+    done = subprocess.run([TASKWIRE, *arguments], stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=60)
     assert done.returncode == expect, done
     return done.stderr if expect else done.stdout
 
@@ -32,22 +29,14 @@ class Names(unittest.TestCase):
         self.assertEqual(run("help", "worker"), run("worker", "--help"))
         self.assertEqual(run("--version"), run("worker", "--version"))
 
-    def test_each_link_runs_its_subcommand(self):
-        for name in ("producer", "worker", "bench"):
-            self.assertEqual(run("--help", program=f"{TASKWIRE}-{name}"), run(name, "--help"))
+    def test_a_queue_can_have_the_name_of_a_subcommand(self):
+        for name in SUBCOMMANDS:
+            for line in ([name, "nowhere"], ["-q", name, "nowhere"], [name, "nowhere", "ls"]):
+                self.assertIn("'nowhere': cannot execute", run("worker", *line, expect=78))
 
-    def test_the_worker_keeps_its_subcommands(self):
-        for name in ("failed", "topology", "check"):
-            self.assertEqual(run(name, "--help", program=f"{TASKWIRE}-worker"), run(name, "--help"))
-            self.assertEqual(run("worker", name, "--help"), run(name, "--help"))
-        self.assertIn("'nowhere': cannot execute", run("worker", "bench", "nowhere", expect=78))
-
-    def test_a_copy_or_a_link_of_the_user_runs_the_subcommand_that_it_is_named_for(self):
-        shutil.copy(TASKWIRE, self.folder / "taskwire-worker.new")
-        os.symlink(f"{TASKWIRE}-worker", self.folder / "mailer")
-        for name in ("taskwire-worker.new", "mailer"):
-            self.assertEqual(run("-h", program=self.folder / name), run("worker", "-h"))
-        self.assertEqual(run("-h", program="any name", executable=f"{TASKWIRE}-worker"), run("worker", "-h"))
+    def test_messages_begin_with_the_subcommand(self):
+        for name in SUBCOMMANDS:
+            self.assertRegex(run(name, "--no-such-option", expect=64), f"^taskwire {name}: unknown option")
 
     def test_an_option_of_another_program_gets_advice_and_no_command_line(self):
         for line, advice in {"worker --retries 3 q x": "--max-attempts", "worker -P 4 q x": "--jobs",
@@ -70,8 +59,8 @@ class Names(unittest.TestCase):
         self.assertEqual(run("wroker", "mails", expect=64),
                          "taskwire: unknown subcommand 'wroker'; did you mean worker?\n  taskwire worker mails\n")
         self.assertIn("\n  taskwire failed mails --json\n", run("failed", "mails", "--jsno", expect=64))
-        self.assertEqual(run("failed", program=f"{TASKWIRE}-worker", expect=64),
-                         "taskwire-worker: QUEUE is missing\n  see 'taskwire-worker failed --help'\n")
+        self.assertEqual(run("failed", expect=64),
+                         "taskwire failed: QUEUE is missing\n  see 'taskwire failed --help'\n")
         self.assertIn("\n  taskwire producer mails x\n", run("send", "mails", "x", expect=64))
         self.assertIn("\n  taskwire worker --jobs 4 mails\n", run("worker", "--concurrency", "4", "mails", expect=64))
         self.assertIn("did you mean --wait-timeout?", run("producer", "--wait", "--timeout", "5s", "mails", expect=64))

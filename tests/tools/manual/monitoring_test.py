@@ -101,7 +101,7 @@ class Counts(ScrapedCase):
         return re.findall(rf"no queue '({self.queue}\.(?:failed|retry)[^']*)'", self.broker_log())
 
     def test_a_new_worker_counts_earlier_failures(self):
-        subprocess.run([PRODUCER, "-q", "--url", self.broker, "--create", self.queue, "65"], check=True)
+        subprocess.run([*PRODUCER, "-q", "--url", self.broker, "--create", self.queue, "65"], check=True)
         self.work("--once", self.queue, "--shell", "exit $(cat)", expect=1)
         self.start_worker()
         self.until_counts(waiting=0, failed=1)
@@ -109,7 +109,7 @@ class Counts(ScrapedCase):
     def test_a_new_worker_counts_earlier_retries_and_delays_on_any_queue(self):
         self.given(b"1", b"1", b"65")
         self.work("--max-tasks", "3", "--retry", "1h", self.queue, "--shell", "exit $(cat)", expect=1)
-        subprocess.run([PRODUCER, "-q", "--url", self.broker, "--delay", "20m", self.queue, "0"],
+        subprocess.run([*PRODUCER, "-q", "--url", self.broker, "--delay", "20m", self.queue, "0"],
                        check=True)
         self.addCleanup(self.channel.queue_delete, self.rung(600_000))
         self.start_worker()

@@ -15,19 +15,15 @@ COMPLETED = {  # what is typed, and its last word after a tab
     "taskwire wor": "worker",
     "taskwire worker --exit-when-e": "--exit-when-empty",
     "taskwire worker mails unu": "unusual.conf",
+    "taskwire worker --on-lost ki": "kill",
+    "taskwire worker --config unu": "unusual.conf",
     "taskwire failed mails ret": "retry",
+    "taskwire failed mails --ol": "--older",
+    "taskwire topology --print j": "json",
     "taskwire producer --id sh": "sha256",
-    "taskwire-worker --exit-when-e": "--exit-when-empty",
-    "taskwire-worker --on-lost ki": "kill",
-    "taskwire-worker --config unu": "unusual.conf",
-    "taskwire-worker topo": "topology",
-    "taskwire-worker failed mails ret": "retry",
-    "taskwire-worker failed mails --ol": "--older",
-    "taskwire-worker topology --print j": "json",
-    "taskwire-producer --id sh": "sha256",
-    "taskwire-producer -f unu": "unusual.conf",
-    "taskwire-producer unu": "unu",  # a queue is no file
-    "taskwire-bench rou": "roundtrip",
+    "taskwire producer -f unu": "unusual.conf",
+    "taskwire producer unu": "unu",  # a queue is no file
+    "taskwire bench rou": "roundtrip",
 }
 
 
@@ -39,7 +35,7 @@ class Pages(unittest.TestCase):
     def test_what_is_committed_is_what_the_tables_say(self):
         subprocess.run([TOOLS / "packaging/generator/write.sh", MANUAL_GENERATOR, self.folder], check=True)
         written = [each.relative_to(self.folder) for each in self.folder.rglob("*") if each.is_file()]
-        self.assertEqual(len(written), 49)
+        self.assertEqual(len(written), 40)
         stale = [str(each) for each in written if (TOOLS / each).read_text() != (self.folder / each).read_text()]
         self.assertFalse(stale, "build the target `manual`")
 

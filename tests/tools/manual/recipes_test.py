@@ -13,7 +13,7 @@ import pika
 import yaml
 
 from harness.broker import shared_broker
-from harness.paths import SOURCE, WORKER
+from harness.paths import SOURCE, TASKWIRE, WORKER
 
 FRAMES = [str(each) for each in range(30)]
 RENDER = """#!/bin/sh
@@ -55,7 +55,7 @@ class PageCase(unittest.TestCase):
     def setUp(self):
         self.home = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
         self.env = {"HOME": str(self.home), "AMQP_URL": self.url,
-                    "PATH": f"{os.path.dirname(WORKER)}:{os.environ['PATH']}"}
+                    "PATH": f"{os.path.dirname(TASKWIRE)}:{os.environ['PATH']}"}
 
     def shell(self, line):
         done = subprocess.run(["bash", "-o", "pipefail", "-c", line], cwd=self.home, env=self.env, text=True,
@@ -116,7 +116,7 @@ class Recipes(PageCase):
     def run_pod(self, pod):
         """Runs the containers in order; returns the first exit status that is not 0, or else 0."""
         for each in (*pod.init_containers, *pod.containers):
-            status = subprocess.run([*(each.command or [WORKER]), *each.args], cwd=self.home, timeout=60,
+            status = subprocess.run([*(each.command or WORKER), *each.args], cwd=self.home, timeout=60,
                                     env=self.env, stderr=subprocess.DEVNULL).returncode
             if status != 0:
                 break
@@ -143,8 +143,8 @@ class Recipes(PageCase):
         render = self.home / "render"
         render.write_text(RENDER)
         render.chmod(0o755)
-        self.addCleanup(self.shell, "taskwire-worker failed frames rm all --yes")
-        self.shell(f"taskwire-producer --create frames {' '.join(bodies)}")
+        self.addCleanup(self.shell, "taskwire failed frames rm all --yes")
+        self.shell(f"taskwire producer --create frames {' '.join(bodies)}")
         with concurrent.futures.ThreadPoolExecutor(job.parallelism) as pool:
             is_complete = all(list(pool.map(index_succeeds, range(job.completions))))
         self.assertEqual(sorted((self.home / "rendered").read_text().split()), sorted(bodies))
@@ -160,7 +160,7 @@ class Recipes(PageCase):
         self.assertEqual(self.run_job("bad-then-stop", *FRAMES), "Failed")
 
     def test_the_line_for_cron(self):
-        self.shell('taskwire-producer --create reports sales; echo "$AMQP_URL" >.amqp-url; cp /bin/cat report')
+        self.shell('taskwire producer --create reports sales; echo "$AMQP_URL" >.amqp-url; cp /bin/cat report')
         del self.env["AMQP_URL"]
         line = blocks("crontab")[0].splitlines()[-1]
         self.assertEqual(self.shell(line.split(maxsplit=5)[5] + " 2>&1"), "sales")
@@ -169,7 +169,7 @@ class Recipes(PageCase):
         unit = (SOURCE / "tools/packaging/taskwire-worker@.service").read_text()
         line = " && ".join(re.findall(r"^ExecStart\w*=(.*)", unit, re.M))
         line = line.replace("%i", "mails").replace("${CREDENTIALS_DIRECTORY}", ".").replace("/etc/taskwire", ".")
-        self.shell('taskwire-producer --create mails hi; echo "$AMQP_URL" >url; echo "once = true" >mails.conf')
+        self.shell('taskwire producer --create mails hi; echo "$AMQP_URL" >url; echo "once = true" >mails.conf')
         del self.env["AMQP_URL"]
         self.assertEqual(self.shell(line + " || echo refused"), "refused\n")
         self.assertEqual(self.shell('echo "shell = tr a-z A-Z" >>mails.conf; ' + line), "HI")

@@ -33,7 +33,7 @@ class HomeCase(OwnBrokerCase):
               "a consumer")
 
     def produce(self, *arguments, url=None, queue=None):
-        return spawn(self, [PRODUCER, "--url", url or self.url, queue or self.queue, *arguments],
+        return spawn(self, [*PRODUCER, "--url", url or self.url, queue or self.queue, *arguments],
                      stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.PIPE, bufsize=0)
 
     def wait_through_an_outage_of_the_reply_queue(self, outage):

@@ -20,7 +20,7 @@ class SupplyCase(WorkerCase):
         self.addCleanup(self.gate.close)
 
     def fill(self, queue, bodies):
-        subprocess.run([PRODUCER, "-q", "--url", self.broker, "--create", queue],
+        subprocess.run([*PRODUCER, "-q", "--url", self.broker, "--create", queue],
                        input="".join(f"{each}\n" for each in bodies), text=True, check=True)
 
     def consumers(self, queue):

@@ -1,4 +1,4 @@
-"""What the tests of taskwire-worker share."""
+"""What the tests of taskwire worker share."""
 import os
 import pathlib
 import select
@@ -82,7 +82,7 @@ class ProcessCase(unittest.TestCase):
         self.addCleanup(self.folder.cleanup)
 
     def command(self, *arguments, url=None):
-        return [WORKER, "--url", url or self.broker, *arguments]
+        return [*WORKER, "--url", url or self.broker, *arguments]
 
     def work(self, *arguments, expect=0, url=None, env=None):
         """Runs a worker to its end; returns its stdout and stderr."""

@@ -27,7 +27,7 @@
 
 namespace taskwire::tools::bench {
 
-/// One run of taskwire-bench: creates a queue, puts a load on it, reports, and deletes the queue.
+/// One run of `taskwire bench`: creates a queue, puts a load on it, reports, and deletes the queue.
 /// Publishing, consuming and commands for the queue have a connection each: a broker that is short
 /// of memory stops reading from connections that publish. Everything runs on one thread.
 /// *Lifetimes*: `io`, `options` and `says` must outlive it.

@@ -14,7 +14,7 @@ enum class bench_mode { publish, consume, both, roundtrip, exec };
 
 const char* to_string(bench_mode mode);
 
-/// The command line of taskwire-bench.
+/// The command line of `taskwire bench`.
 struct bench_options {
     shared_options shared;
 

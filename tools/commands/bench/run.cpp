@@ -19,8 +19,8 @@ int run(const invocation& call) {
         std::fputs(text->c_str(), stdout);
         return to_int(exit_code::ok);
     }
-    const connect_options to = resolve(options.shared, call.tool);
-    console out(call.tool, options.shared, to);
+    const connect_options to = resolve(options.shared, call.command);
+    console out(call.command, options.shared, to);
     return bench(out.io, options, to, out.says).run();
 }
 

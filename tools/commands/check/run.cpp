@@ -95,20 +95,6 @@ std::string ask(const question& what) {
 
 } // namespace
 
-bool is_meant(const std::vector<std::string>& arguments) {
-    if (arguments.size() < 2 || arguments[0] != "check")
-        return false;
-    const std::string& next = arguments[1];
-    question ignored;
-    if (next.starts_with('-'))
-        return table_of(ignored).find(next.substr(0, next.find('='))) != nullptr;
-    if (next.starts_with(http) || next.starts_with(local))
-        return true;
-    std::error_code missing;
-    const bool is_command = std::filesystem::is_regular_file(next, missing);
-    return !is_command && parse_target(next, ignored).empty();
-}
-
 int run(const invocation& call) {
     question what;
     std::vector<std::string> warnings; // of a file, which it does not read

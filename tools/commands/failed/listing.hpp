@@ -27,7 +27,7 @@ std::string render_line(const nlohmann::ordered_json& object);
 /// What details_of() gives, for people: one field a line, longer texts below their names.
 std::string render_details(const nlohmann::ordered_json& details);
 
-/// A line with details_of() and the body, which `taskwire-producer --jsonl` reads.
+/// A line with details_of() and the body, which `taskwire producer --jsonl` reads.
 void append_whole_task(std::string& out, const delivery& task);
 
 } // namespace taskwire::tools::failed

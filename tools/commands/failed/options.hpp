@@ -14,7 +14,7 @@ namespace taskwire::tools::failed {
 
 enum class action { list, show, retry, remove };
 
-/// The command line of `taskwire-worker failed`.
+/// The command line of `taskwire failed`.
 struct failed_options {
     shared_options shared;
     std::string queue;

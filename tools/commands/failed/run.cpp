@@ -20,8 +20,7 @@ namespace {
 
 /// Called when the tasks are back in their queue: the reader of a pipe may take its time.
 /// Returns false if it has gone.
-bool print(const inspection_result& result, const failed_options& options, reporter& say,
-           bool is_old_name) {
+bool print(const inspection_result& result, const failed_options& options) {
     const auto write = [](const std::string& text) {
         if (!write_all(STDOUT_FILENO, text) && errno != EPIPE)
             throw std::system_error(errno, std::generic_category(), "stdout");
@@ -33,14 +32,9 @@ bool print(const inspection_result& result, const failed_options& options, repor
     if (!options.json) {
         const terminal screen = examine_terminal(STDOUT_FILENO, options.shared.color);
         const std::size_t width_max = screen.is_tty ? screen.width : 0;
-        if (options.shows_summary && !result.listed.empty()) {
-            const std::string summary = result.errors.render(width_max) + "\n";
-            // Scripts that call taskwire-worker expect only the list on stdout.
-            if (!is_old_name && !write(summary))
-                return false;
-            if (is_old_name && say.verbosity() >= 0)
-                say.line().print(summary);
-        }
+        if (options.shows_summary && !result.listed.empty() &&
+            !write(result.errors.render(width_max) + "\n"))
+            return false;
         return result.listed.empty() ||
                render_table(result.listed, width_max, write, result.short_ids.size());
     }
@@ -83,9 +77,9 @@ int run(const invocation& call) {
     }
     if (options.needs_confirmation() && ::isatty(STDIN_FILENO) == 0)
         throw usage_error("rm all needs --yes when stdin is not a terminal");
-    admin::session session(call, options.shared, resolve(options.shared, call.tool));
+    admin::session session(call, options.shared);
     const inspection_result result = inspection(session, options).run();
-    if (!print(result, options, session.log(), std::string_view(call.tool) != "taskwire"))
+    if (!print(result, options))
         return exit_by_signal(SIGPIPE);
     explain(result, options, session.log());
     if (options.what != action::show && !result.problem.has_value())

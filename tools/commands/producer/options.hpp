@@ -20,7 +20,7 @@ inline constexpr reconnect_choice wait_reconnect_default{};
 enum class input_kind { bodies, files, standard_input };
 enum class print_choice { none, id, json };
 
-/// The command line of taskwire-producer.
+/// The command line of `taskwire producer`.
 struct producer_options {
     shared_options shared;
 

@@ -29,7 +29,7 @@
 
 namespace taskwire::tools::producer {
 
-/// One run of taskwire-producer: publishes the tasks of its input loop within a window, and gives
+/// One run of `taskwire producer`: publishes the tasks of its input loop within a window, and gives
 /// the outcome of each to the ledger. Outcomes come back as callbacks, so that a task costs no
 /// coroutine. Everything runs on one thread. *Lifetimes*: its arguments must outlive it.
 class producer {

@@ -75,9 +75,9 @@ int run(const invocation& call) {
     }
     check_standard_descriptors(options);
     const connect_options to =
-        options.is_dry_run ? connect_options{} : resolve(options.shared, call.tool);
+        options.is_dry_run ? connect_options{} : resolve(options.shared, call.command);
     check_files(options);
-    console out(call.tool, options.shared, to);
+    console out(call.command, options.shared, to);
     if (is_terminal)
         out.says.info("stdin is a terminal, so no tasks are read");
     if (leaves_stdin_unread(options))

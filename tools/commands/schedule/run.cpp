@@ -52,13 +52,13 @@ int run(const invocation& call) {
         return to_int(exit_code::ok);
     }
     const connect_options broker =
-        options.next_count ? connect_options{} : resolve(options.shared, "taskwire schedule");
+        options.next_count ? connect_options{} : resolve(options.shared, call.command);
     const reporter::formatter log_format = options.logs_json ? message_json : nullptr;
     if (options.shows_status) {
         admin::session session(call, options.shared, broker, log_format);
         return print_status(session, options);
     }
-    console out(call.tool, options.shared, broker, log_format);
+    console out(call.command, options.shared, broker, log_format);
     if (options.next_count)
         return print_next_runs(options, *options.next_count);
     return driver(out.io, options, broker, out.says).run();

@@ -16,7 +16,7 @@
 
 namespace taskwire::tools::topology {
 
-/// One run of `taskwire-worker topology`. A lost connection ends it.
+/// One run of `taskwire topology`. A lost connection ends it.
 /// *Lifetimes*: the session and the options are borrowed.
 class audit {
   public:

@@ -18,7 +18,7 @@ struct work_queue_names {
 
 enum class action { compare, print_commands, print_definitions, prune };
 
-/// The command line of `taskwire-worker topology`.
+/// The command line of `taskwire topology`.
 struct topology_options {
     shared_options shared;
     std::string api_url;

@@ -14,7 +14,7 @@ int run(const invocation& call) {
         std::fputs(text->c_str(), stdout);
         return to_int(exit_code::ok);
     }
-    admin::session session(call, options.shared, resolve(options.shared, call.tool));
+    admin::session session(call, options.shared);
     audit look(session, options);
     const int status = session.run(look.work());
     return admin::print(look.text()) ? status : exit_by_signal(SIGPIPE);

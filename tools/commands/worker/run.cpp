@@ -28,19 +28,6 @@ namespace taskwire::tools::worker {
 
 namespace {
 
-/// After `-q failed mails ls` a worker would take the tasks of a queue "failed", or create it.
-void refuse_late_subcommand(const std::string& queue, const std::vector<std::string>& arguments) {
-    const auto word = std::find(arguments.begin(), arguments.end(), queue);
-    const bool is_subcommand = queue == "failed" || queue == "topology";
-    const bool is_operand =
-        word != arguments.end() && (word == arguments.begin() || word[-1] != "--queue");
-    if (is_subcommand && is_operand && std::find(arguments.begin(), word, "--") == word) {
-        throw usage_error(fmt::format("'{0}' is a subcommand: use taskwire {0} QUEUE …; for a "
-                                      "queue of that name, put -- before it",
-                                      queue));
-    }
-}
-
 std::string remedy_for_file(const std::string& path) {
     if (interpreter_of(path).ends_with('\r'))
         return R"(the script has CRLF line ends; to convert them: sed -i 's/\r$//' )" +
@@ -101,11 +88,10 @@ int run(const invocation& call) {
         std::fputs(text->c_str(), stdout);
         return to_int(exit_code::ok);
     }
-    refuse_late_subcommand(options.queues.front().name, call.arguments);
     if (options.runner() == runner_kind::print && was_closed(STDOUT_FILENO))
         throw usage_error("stdout is closed; without a COMMAND the bodies would be lost");
-    const connect_options to = resolve(options.shared, call.tool);
-    console out(call.tool, options.shared, to, options.logs_json ? message_json : nullptr);
+    const connect_options to = resolve(options.shared, call.command);
+    console out(call.command, options.shared, to, options.logs_json ? message_json : nullptr);
     for (const std::string& warning : command_warnings(options))
         out.says.important_warning(warning);
     if (options.runs_commands() && !can_execute_command(options, out.says))

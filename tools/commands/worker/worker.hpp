@@ -28,7 +28,7 @@
 
 namespace taskwire::tools::worker {
 
-/// A run of taskwire-worker: it opens and closes the connections, reports signals and errors to
+/// A run of `taskwire worker`: it opens and closes the connections, reports signals and errors to
 /// the lifecycle, and executes its decisions.
 /// *Lifetimes*: the io_context and the reporter are borrowed, and must outlive the worker.
 /// *Thread safety*: none; run() runs the io_context on the calling thread, which must live as long

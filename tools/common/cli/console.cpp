@@ -32,7 +32,7 @@ void check_threads() {
 
 } // namespace
 
-console::console(const char* tool, const shared_options& options, const connect_options& to,
+console::console(const std::string& tool, const shared_options& options, const connect_options& to,
                  reporter::formatter format)
     : io(1),
       screen(examine_terminal(STDERR_FILENO, options.color)),

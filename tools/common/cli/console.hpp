@@ -13,7 +13,7 @@ namespace taskwire::tools {
 /// event loop of the run, which must not wait for stderr.
 struct console {
     /// Prints the warnings about the options and `to` first.
-    console(const char* tool, const shared_options& options, const connect_options& to,
+    console(const std::string& tool, const shared_options& options, const connect_options& to,
             reporter::formatter format = nullptr);
 
     asio::io_context io;

@@ -56,13 +56,13 @@ void remember_own_passwords(const invocation& call) {
 
 } // namespace
 
-int run_program(invocation call, std::span<char*> arguments, entry_point run) {
+int run_program(const std::string& command, std::span<char*> arguments, entry_point run) {
     open_standard_descriptors();
     std::signal(SIGPIPE, SIG_IGN);
     std::signal(SIGXFSZ, SIG_IGN); // a write beyond `ulimit -f` then fails like one to a full disk
     redrawn_line no_line(STDERR_FILENO, false);
-    reporter says(call.tool, no_line, 0, false);
-    call.arguments.assign(arguments.begin(), arguments.end());
+    reporter says(command, no_line, 0, false);
+    const invocation call{command, {arguments.begin(), arguments.end()}};
     try {
         hide_urls({arguments.begin(), arguments.end()});
         remember_own_passwords(call);

@@ -8,8 +8,7 @@ namespace taskwire::tools {
 
 /// How a subcommand was called.
 struct invocation {
-    const char* tool;                        // what its messages begin with: "taskwire-worker"
-    std::string command;                     // as it was typed: "taskwire worker"
+    std::string command;                     // "taskwire worker"; its messages begin with this
     std::vector<std::string> arguments = {}; // those that follow
 };
 
@@ -18,6 +17,6 @@ using entry_point = int (*)(const invocation&);
 /// Runs a subcommand with `arguments`, which are part of `argv`; returns the exit status. Prints
 /// what `run` throws: a usage_error ends with its own code, anything else with 75. A closed pipe is
 /// a write error, not a signal; a closed stdin, stdout or stderr is /dev/null.
-int run_program(invocation call, std::span<char*> arguments, entry_point run);
+int run_program(const std::string& command, std::span<char*> arguments, entry_point run);
 
 } // namespace taskwire::tools

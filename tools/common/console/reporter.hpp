@@ -9,7 +9,7 @@
 
 namespace taskwire::tools {
 
-/// The printer of messages for the user on stderr, `taskwire-producer: …`, above the redrawn line.
+/// The printer of messages for the user on stderr, `taskwire producer: …`, above the redrawn line.
 /// *Lifetimes*: the line is borrowed.
 /// *Thread safety*: none.
 class reporter {

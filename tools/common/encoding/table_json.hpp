@@ -11,7 +11,7 @@ namespace taskwire::tools {
 nlohmann::ordered_json to_json(table_view fields);
 nlohmann::ordered_json to_json(const field_value& value);
 
-/// True if `taskwire-producer --jsonl` makes exactly this table from its JSON: the same names,
+/// True if `taskwire producer --jsonl` makes exactly this table from its JSON: the same names,
 /// values and field types.
 bool survives_json(table_view fields);
 

@@ -7,7 +7,7 @@
 #include <string_view>
 #include <utility>
 
-/// A task as JSON, which `taskwire-producer --jsonl` reads; docs/json-lines.md has the fields.
+/// A task as JSON, which `taskwire producer --jsonl` reads; docs/json-lines.md has the fields.
 namespace taskwire::tools {
 
 /// If the member NAME cannot hold a property exactly, "delivery" has the original bytes under NAME

@@ -55,9 +55,8 @@ std::string bash_arm(const program& tool, const command_table& table) {
                                   takes_file(*each) ? "compopt -o default"
                                                     : "words='" + spaced(each->value.words) + "'");
     }
-    const std::string command_files = fmt::format("            ((COMP_CWORD == {})) || [[ $2 == -* "
-                                                  "]] || {{ words= && compopt -o default; }}\n",
-                                                  is_subcommand(tool, table) ? 2 : 1);
+    const char* const command_files =
+        "            ((COMP_CWORD == 2)) || [[ $2 == -* ]] || { words= && compopt -o default; }\n";
     return fmt::format("        case $before in\n{}        *)\n"
                        "            words='{}'\n"
                        "            [[ $2 != -* ]] || words='{}'\n"
@@ -94,13 +93,12 @@ std::string zsh_arm(const program& tool, const command_table& table) {
 
 std::string fish_lines(const program& tool, const command_table& table) {
     const std::string words = operand_words(tool, table);
-    std::string head = "complete -c " + tool.name;
+    std::string head = "complete -c taskwire";
     if (is_subcommand(tool, table))
         head += fmt::format(" -n '__fish_seen_subcommand_from {}'", table.name);
-    else if (!tool.subcommands.empty())
+    else
         head += fmt::format(" -n 'not __fish_seen_subcommand_from {}'", words);
-    std::string result = fmt::format(
-        "{}{} -f -a '{}'\n", head, table.ends_with_command ? " -n __fish_is_first_arg" : "", words);
+    std::string result = table.ends_with_command ? "" : fmt::format("{} -f -a '{}'\n", head, words);
     for (const option* each : table.options()) {
         const std::string letter = each->short_name();
         const std::string value =
@@ -115,22 +113,22 @@ std::string fish_lines(const program& tool, const command_table& table) {
 } // namespace
 
 std::string bash_completion(const program& tool) {
-    return fmt::format(R"(# {0}
-_{1}() {{
+    return fmt::format(R"(# {}
+_taskwire() {{
     local before=$3 first='' words=''
     [[ $before != = ]] || before=${{COMP_WORDS[COMP_CWORD - 2]}}
     ((COMP_CWORD < 2)) || first=${{COMP_WORDS[1]}}
     case $first in
-{2}    esac
+{}    esac
     mapfile -t COMPREPLY < <(compgen -W "$words" -- "$2")
 }}
-complete -F _{1} {3}
+complete -F _taskwire taskwire
 )",
-                       origin, replaced(tool.name, "-", "_"), arms(tool, bash_arm), tool.name);
+                       origin, arms(tool, bash_arm));
 }
 
 std::string zsh_completion(const program& tool) {
-    return fmt::format("#compdef {}\n# {}\ncase ${{words[1,CURRENT-1][2]}} in\n{}esac\n", tool.name,
+    return fmt::format("#compdef taskwire\n# {}\ncase ${{words[1,CURRENT-1][2]}} in\n{}esac\n",
                        origin, arms(tool, zsh_arm));
 }
 

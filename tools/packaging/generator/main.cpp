@@ -57,28 +57,13 @@ std::string defaults_page(const std::vector<command_table>& tables) {
     return page;
 }
 
-void save_completions(const program& tool) {
-    save("packaging/share/bash-completion/completions/" + tool.name, bash_completion(tool));
-    save("packaging/share/zsh/site-functions/_" + tool.name, zsh_completion(tool));
-    save("packaging/share/fish/vendor_completions.d/" + tool.name + ".fish", fish_completion(tool));
-}
-
-program program_of_link(const subcommand& linked) {
-    program result{linked.link, linked.table(), {}};
-    for (const subcommand& each : subcommands())
-        if (linked.name == "worker" && each.follows_worker)
-            result.subcommands.push_back(each.table());
-    return result;
-}
-
 int save_all(const invocation& /*call*/) {
-    program whole{"taskwire", overview::manual_table(), {}};
-    for (const subcommand& each : subcommands()) {
+    program whole{overview::manual_table(), {}};
+    for (const subcommand& each : subcommands())
         whole.subcommands.push_back(each.table());
-        if (each.link != nullptr)
-            save_completions(program_of_link(each));
-    }
-    save_completions(whole);
+    save("packaging/share/bash-completion/completions/taskwire", bash_completion(whole));
+    save("packaging/share/zsh/site-functions/_taskwire", zsh_completion(whole));
+    save("packaging/share/fish/vendor_completions.d/taskwire.fish", fish_completion(whole));
     save("packaging/share/man/man1/taskwire.1", man_page(whole.own, whole.subcommands));
     for (const command_table& table : whole.subcommands) {
         save("packaging/share/man/man1/" + page_name(table) + ".1",
@@ -94,6 +79,5 @@ int save_all(const invocation& /*call*/) {
 } // namespace taskwire::tools::manual
 
 int main() {
-    return taskwire::tools::run_program({"taskwire-manual", "taskwire-manual"}, {},
-                                        taskwire::tools::manual::save_all);
+    return taskwire::tools::run_program("taskwire-manual", {}, taskwire::tools::manual::save_all);
 }

@@ -9,9 +9,8 @@
 /// What is written from the tables of options, besides --help.
 namespace taskwire::tools::manual {
 
-/// `taskwire`, or one of the links to it.
+/// The options of `taskwire` itself, and those of its subcommands.
 struct program {
-    std::string name;
     command_table own;
     std::vector<command_table> subcommands;
 };

@@ -89,7 +89,7 @@ session::session(const invocation& call, const shared_options& shared)
 session::session(const invocation& call, const shared_options& shared, connect_options broker,
                  reporter::formatter log_format)
     : broker_(std::move(broker)),
-      console_(call.tool, shared, broker_, log_format),
+      console_(call.command, shared, broker_, log_format),
       strand_(asio::make_strand(asio::any_io_executor(console_.io.get_executor()))),
       pool_(strand_, broker_, shared, console_.says) {}
 

@@ -14,7 +14,7 @@ namespace taskwire::tools {
 
 /// What the user tried to do, for the texts of errors.
 struct advice_context {
-    std::string tool;  // taskwire-producer
+    std::string tool;  // taskwire producer
     std::string hosts; // mq1:5672, several with commas
     std::string user;
     std::string vhost;

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""taskwire-bench on a real broker: every mode, its report, its exit statuses, and that no queue is
+"""taskwire bench on a real broker: every mode, its report, its exit statuses, and that no queue is
 left."""
 import contextlib
 import json
@@ -29,7 +29,7 @@ def environment():
 
 
 def bench(*arguments, expect=0):
-    done = subprocess.run([BENCH, *arguments], env=environment(), capture_output=True,
+    done = subprocess.run([*BENCH, *arguments], env=environment(), capture_output=True,
                           timeout=PATIENCE_S, check=False)
     assert done.returncode == expect, (arguments, done.returncode, done.stdout, done.stderr)
     return done.stdout.decode(), done.stderr.decode()
@@ -52,13 +52,13 @@ def evaluate(expression):
 
 
 def own_queues():
-    """The present queues of taskwire-bench at the broker."""
+    """The present queues of taskwire bench at the broker."""
     names = evaluate("[Name || {resource, _, queue, Name} <- rabbit_amqqueue:list_names()]")
     return set(re.findall(r"taskwire-bench-[-0-9a-f]+", names))
 
 
 # A blocked connection may outlive its client at the broker, which does not read the end of it.
-OWN = """{ok, Pattern} = re:compile("taskwire-bench"),
+OWN = """{ok, Pattern} = re:compile("taskwire bench"),
     Own = fun(SinceMs) -> [{Pid, User} || [{pid, Pid}, {user, User}, {connected_at, AtMs},
             {client_properties, Of}] <- rabbit_networking:connection_info_all(
                 [pid, user, connected_at, client_properties]),
@@ -112,7 +112,7 @@ class Running:
 
     def __init__(self, test, *arguments, **options):
         self.started_ms = int(time.time() * 1000)
-        self.process = spawn(test, [BENCH, "-v", *arguments], env=environment(),
+        self.process = spawn(test, [*BENCH, "-v", *arguments], env=environment(),
                              stdout=subprocess.PIPE, stderr=subprocess.PIPE, **options)
         self.queue = self.await_line("queue '").split("'")[1]
 
@@ -262,11 +262,11 @@ class BenchTest(unittest.TestCase):
 
     def test_a_report_that_cannot_be_written(self):
         with open("/dev/full", "wb") as full:
-            done = subprocess.run([BENCH, "publish", "-C", "10"], env=environment(), stdout=full,
+            done = subprocess.run([*BENCH, "publish", "-C", "10"], env=environment(), stdout=full,
                                   stderr=subprocess.PIPE, timeout=PATIENCE_S, check=False)
         self.assertEqual(done.returncode, 1)
         self.assertEqual(done.stderr,
-                         b"taskwire-bench: cannot write to stdout: No space left on device\n")
+                         b"taskwire bench: cannot write to stdout: No space left on device\n")
 
     def test_an_interrupt_reports_and_deletes_the_queue(self):
         for mode in (["both"], ["publish", "--verify"], ["exec", "-r", "5", "--", "sleep", "60"]):
@@ -301,7 +301,7 @@ class BenchTest(unittest.TestCase):
         port = subprocess.check_output([BROKER_SH, "free-port"], text=True).strip()
         out, err = bench("both", "-u", f"amqp://127.0.0.1:{port}", expect=69)
         self.assertEqual(out, "")
-        self.assertEqual(err, f"taskwire-bench: no broker at 127.0.0.1:{port}\n"
+        self.assertEqual(err, f"taskwire bench: no broker at 127.0.0.1:{port}\n"
                               "  is RabbitMQ running? set --url or $AMQP_URL\n")
 
     def test_refused(self):
@@ -361,7 +361,7 @@ class BenchTest(unittest.TestCase):
     @needs_terminal
     def test_progress_on_a_terminal_only(self):
         main_end, terminal = pty.openpty()
-        process = subprocess.Popen([BENCH, "both", "-r", "200", "-z", "1500ms"],
+        process = subprocess.Popen([*BENCH, "both", "-r", "200", "-z", "1500ms"],
                                    stdout=subprocess.PIPE, stderr=terminal,
                                    env={**environment(), "TERM": "xterm"})
         os.close(terminal)

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""taskwire-worker failed: it shows failed tasks, runs them again and deletes them, and loses none."""
+"""taskwire failed: it shows failed tasks, runs them again and deletes them, and loses none."""
 import contextlib
 import datetime
 import json
@@ -14,7 +14,7 @@ import pika
 
 import worker_support
 from harness.long_form import LONG
-from harness.paths import PRODUCER, TASKWIRE, WORKER
+from harness.paths import PRODUCER, TASKWIRE
 from harness.process import spawn
 from terminal import needs_terminal
 from worker_support import PATIENCE_S, OwnBrokerCase, WorkerCase, until
@@ -22,7 +22,7 @@ from worker_support import PATIENCE_S, OwnBrokerCase, WorkerCase, until
 
 class FailedCase(WorkerCase):
     def failed_command(self, *arguments):
-        return [WORKER, "failed", self.queue, "--url", self.broker, *arguments]
+        return [TASKWIRE, "failed", self.queue, "--url", self.broker, *arguments]
 
     def run_failed(self, *arguments, expect=0, timeout=PATIENCE_S):
         done = subprocess.run(self.failed_command(*arguments), stdin=subprocess.DEVNULL,
@@ -49,7 +49,7 @@ class FailedCase(WorkerCase):
     def fill_failed(self, count, size):
         """Quicker than one confirmed message at a time. It does not keep all lines: the memory of
         this process would count as that of the next one which it starts."""
-        with subprocess.Popen([PRODUCER, "-q", "--url", self.broker, self.failed],
+        with subprocess.Popen([*PRODUCER, "-q", "--url", self.broker, self.failed],
                               stdin=subprocess.PIPE, text=True) as process:
             for number in range(count):
                 process.stdin.write(f"{number:0{size}}\n")
@@ -125,7 +125,7 @@ class Looking(FailedCase):
     def test_it_reports_the_tasks_of_other_queues_that_it_skips(self):
         self.declare_failed()
         self.publish_failed(2, **{"task-queue": "other"})
-        hint = ("taskwire-worker: skipped 2 tasks of queue 'other'; see: taskwire failed "
+        hint = ("taskwire failed: skipped 2 tasks of queue 'other'; see: taskwire failed "
                 f"--failed-queue={self.failed} other  # add your --url\n")
         self.assertEqual(self.run_failed("ls"), (b"", f"{hint}0 of 2 tasks in {self.failed}\n"))
         self.assertEqual(self.run_failed("retry", "all")[1], f"{hint}0 retried\n")
@@ -158,7 +158,7 @@ class Looking(FailedCase):
     def test_a_task_that_is_fed_in_again_keeps_its_timestamp(self):
         self.declare_failed()
         self.channel.basic_publish("", self.failed, b"", pika.BasicProperties(timestamp=1_700_000_000))
-        subprocess.run([PRODUCER, "-q", "--url", self.broker, "--jsonl", self.queue],
+        subprocess.run([*PRODUCER, "-q", "--url", self.broker, "--jsonl", self.queue],
                        input=self.run_failed("ls", "--json", "--body")[0], timeout=PATIENCE_S, check=True)
         self.assertEqual(self.take()[1].timestamp, 1_700_000_000)
 
@@ -192,7 +192,7 @@ class Looking(FailedCase):
         self.until_count(count, self.failed)
 
     def test_a_full_queue_that_drops_the_oldest_keeps_them(self):
-        """As older versions have created it, under a policy with a length limit."""
+        """A failed queue of format 1, under a policy with a length limit."""
         self.declare_failed(**{"x-max-length": 3})
         self.publish_failed(3)
         for _ in range(3):
@@ -243,7 +243,7 @@ class Looking(FailedCase):
         self.declare_failed()
         self.publish_failed(2)
         other = f"{self.failed}.failed"
-        command = [WORKER, "failed", self.failed, "--url", self.broker]
+        command = [TASKWIRE, "failed", self.failed, "--url", self.broker]
         done = subprocess.run(command, capture_output=True, text=True, check=True)
         self.assertIn(f"2 of 2 tasks in {self.failed}\n", done.stderr)
         subprocess.run([*command, "retry", "all"], capture_output=True, check=True)
@@ -285,7 +285,7 @@ class EachTaskOnce(FailedCase):
                for index, (count, _) in enumerate(groups)]
         lines = [json.dumps({"body": "", "id": each, "priority": priority})
                  for names, (_, priority) in zip(ids, groups) for each in names]
-        subprocess.run([PRODUCER, "-q", "--url", self.broker, "--jsonl", self.failed],
+        subprocess.run([*PRODUCER, "-q", "--url", self.broker, "--jsonl", self.failed],
                        input="\n".join(lines), text=True, timeout=PATIENCE_S, check=True)
         return ids
 
@@ -480,7 +480,7 @@ class Retrying(FailedCase):
             process.send_signal(signal.SIGINT)
             process.send_signal(signal.SIGCONT)
             _, err = self.finish(process, 130)
-            self.assertRegex(err, rf"(?s)^taskwire-worker: interrupted; .*{summary}\n$")
+            self.assertRegex(err, rf"(?s)^taskwire failed: interrupted; .*{summary}\n$")
         retried, _, left, *_ = err.splitlines()[-1].split()
         self.until_count(int(left), self.failed)
         self.assertEqual((self.count(), int(retried) + int(left)), (int(retried), 3000))
@@ -637,21 +637,6 @@ class Deleting(FailedCase):
             process.communicate(timeout=PATIENCE_S)
             os.close(main_end)
             self.until_count(left, self.failed)
-
-
-class Names(FailedCase):
-    def test_a_queue_that_is_called_failed(self):
-        self.channel.queue_declare("failed", durable=True)
-        self.addCleanup(self.channel.queue_delete, "failed")
-        self.channel.basic_publish("", "failed", b"task")
-        done = subprocess.run([WORKER, "--url", self.broker, "--once", "--",
-                               "failed", "cat"], stdin=subprocess.DEVNULL, capture_output=True,
-                              timeout=PATIENCE_S, check=True)
-        self.assertEqual(done.stdout, b"task")
-
-    def test_options_before_the_word_make_no_worker(self):
-        _, err = self.work("failed", self.queue, "ls", expect=64)
-        self.assertIn("'failed' is a subcommand", err)
 
 
 class BrokerUnderStrain(OwnBrokerCase, FailedCase):

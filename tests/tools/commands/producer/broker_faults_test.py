@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""taskwire-producer when the broker pauses, refuses, hangs and dies. It has a node of its own."""
+"""taskwire producer when the broker pauses, refuses, hangs and dies. It has a node of its own."""
 import os
 import pathlib
 import signal
@@ -33,7 +33,7 @@ class Running:
         self.read_end, write_end = os.pipe()
         self.stdin = os.fdopen(write_end, "wb", buffering=0)
         self.errors = tempfile.TemporaryFile()
-        self.process = subprocess.Popen([PRODUCER, "-u", URL, *arguments], stdin=self.read_end,
+        self.process = subprocess.Popen([*PRODUCER, "-u", URL, *arguments], stdin=self.read_end,
                                         stdout=subprocess.PIPE, stderr=self.errors)
 
     def send(self, data):
@@ -173,7 +173,7 @@ class FaultsTest(unittest.TestCase):
         self.assertEqual(self.rejects.read_bytes().count(b"\n"), 10)
 
     def test_the_first_of_several_hosts_is_dead(self):
-        done = subprocess.run([PRODUCER, "-u", f"amqp://127.0.0.1:1/,{URL}", "q", "x"],
+        done = subprocess.run([*PRODUCER, "-u", f"amqp://127.0.0.1:1/,{URL}", "q", "x"],
                               capture_output=True, text=True, timeout=60)
         self.assertEqual(done.returncode, 0, done.stderr)
         self.assertEqual(done.stderr.count("\n"), 1, done.stderr)
@@ -287,7 +287,7 @@ class FaultsTest(unittest.TestCase):
     def test_permissions(self):
         broker("ctl", "-q", "add_user", "limited", "pw")
         broker("ctl", "-q", "set_permissions", "limited", "", "other", "")
-        done = subprocess.run([PRODUCER, "-u", URL.replace("guest:guest", "limited:pw"), "q", "x"],
+        done = subprocess.run([*PRODUCER, "-u", URL.replace("guest:guest", "limited:pw"), "q", "x"],
                               capture_output=True, text=True, timeout=60)
         self.assertEqual(done.returncode, 77, done.stderr)
         self.assertIn("user 'limited' has no write permission for exchange 'amq.default'", done.stderr)

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""taskwire-producer as scripts use it, on a real broker: JSON lines, bindings, a single task."""
+"""taskwire producer as scripts use it, on a real broker: JSON lines, bindings, a single task."""
 import base64
 import datetime
 import decimal
@@ -12,7 +12,7 @@ import time
 import urllib.parse
 
 import worker_support
-from harness.paths import PRODUCER, WORKER
+from harness.paths import PRODUCER, TASKWIRE, WORKER
 from scripted_broker import Server
 from worker_support import PATIENCE_S, WorkerCase
 
@@ -29,7 +29,7 @@ class ScriptCase(WorkerCase):
         return done.stdout, done.stderr.decode()
 
     def produce(self, *arguments, **how):
-        return self.tool(PRODUCER, *arguments, **how)[1]
+        return self.tool(*PRODUCER, *arguments, **how)[1]
 
     def bodies(self):
         return [self.take()[2] for _ in range(self.count())]
@@ -97,7 +97,7 @@ class JsonLines(ScriptCase):
 
     def test_failed_tasks_can_be_fed_in_again(self):
         def failed(*arguments):
-            return self.tool(WORKER, "failed", self.queue, *arguments)[0]
+            return self.tool(TASKWIRE, "failed", self.queue, *arguments)[0]
         binary = bytes(range(256)) * 400
         self.given(binary, message_id="first", headers={"colour": "blue"}, timestamp=12, type="t")
         self.publish(b"text\n", message_id="second")
@@ -113,11 +113,11 @@ class JsonLines(ScriptCase):
 
     def test_binary_properties_and_header_types_survive_a_round_trip(self):
         def worker(*arguments):
-            return self.tool(WORKER, *arguments)[0]
+            return self.tool(*WORKER, *arguments)[0]
 
         def through_the_failed_queue():
             self.work("--exit-when-empty", "--retry", "none", self.queue, "false", expect=1)
-            return worker("failed", self.queue, "ls", "--json", "--body")
+            return self.tool(TASKWIRE, "failed", self.queue, "ls", "--json", "--body")[0]
         headers = {"raw": b"\xff\x00", "text": b"bytes", b"\x80name": "value", "price": decimal.Decimal("1.5"),
                    "deep": {"at": [datetime.datetime(2020, 7, 1, 12)]}}
         self.declare()
@@ -170,7 +170,7 @@ class Bindings(ScriptCase):
         self.assertFalse(self.exists(self.queue))
 
     def test_topology_shows_them(self):
-        out, _ = self.tool(WORKER, "topology", self.queue, "--bind", "amq.topic:a.*",
+        out, _ = self.tool(TASKWIRE, "topology", self.queue, "--bind", "amq.topic:a.*",
                            "--bind", "none:", expect=1)
         self.assertIn(b"from exchange 'amq.topic' with key 'a.*': bound when", out)
         self.assertIn(b"from exchange 'none' with key '': the exchange is missing", out)
@@ -182,7 +182,7 @@ class OneTask(ScriptCase):
         target = urllib.parse.urlsplit(self.broker)
         with socket.create_server(("127.0.0.1", 0)) as relay:
             url = self.broker.replace(f":{target.port}", f":{relay.getsockname()[1]}")
-            process = subprocess.Popen([PRODUCER, "-q", "--heartbeat", "1h",
+            process = subprocess.Popen([*PRODUCER, "-q", "--heartbeat", "1h",
                                         "--url", url, *arguments])
             self.addCleanup(self.end, process)
             client, _ = relay.accept()

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""taskwire-producer on a real broker: its messages, output and exit status.
+"""taskwire producer on a real broker: its messages, output and exit status.
 
 python3-pika reads the published messages back.
 """
@@ -17,7 +17,7 @@ import pika
 
 import signals
 from harness.broker import shared_broker
-from harness.paths import BROKER_SH, PRODUCER
+from harness.paths import BROKER_SH, PRODUCER, TASKWIRE
 from terminal import needs_terminal, shown_on
 from unread import unread
 from worker_support import until
@@ -39,14 +39,14 @@ class Done:
 def producer(*arguments, stdin=b"", url=URL):
     environment = {k: v for k, v in os.environ.items() if not k.startswith("TASKWIRE_")}
     environment["AMQP_URL"] = url
-    process = subprocess.Popen([PRODUCER, *arguments], stdin=subprocess.PIPE, env=environment,
+    process = subprocess.Popen([*PRODUCER, *arguments], stdin=subprocess.PIPE, env=environment,
                                stdout=subprocess.PIPE, stderr=subprocess.PIPE)
     return Done(process, *process.communicate(stdin, timeout=120))
 
 
 def in_shell(script, *arguments, url=URL):
-    """Runs it with the producer as $0 and the arguments as $1, $2, …"""
-    return subprocess.run(["bash", "-c", script, PRODUCER, *arguments], capture_output=True, text=True,
+    """Runs it with the program as $0 and the arguments as $1, $2, …"""
+    return subprocess.run(["bash", "-c", script, TASKWIRE, *arguments], capture_output=True, text=True,
                           env={**os.environ, "AMQP_URL": url}, timeout=60)
 
 
@@ -181,12 +181,12 @@ class ProducerTest(unittest.TestCase):
 
     def test_a_closed_stdin_or_stdout_is_told(self):
         self.declare()
-        for script, closed in (('"$0" "$1" <&-', "stdin"), ('"$0" --print id "$1" x >&-', "stdout")):
+        for script, closed in (('"$0" producer "$1" <&-', "stdin"), ('"$0" producer --print id "$1" x >&-', "stdout")):
             with self.subTest(script):
                 done = in_shell(script, self.queue)
                 self.assertEqual(done.returncode, 64, done.stderr)
                 self.assertIn(closed + " is closed", done.stderr)
-        self.assertEqual(in_shell('"$0" "$1" x <&- >&-', self.queue).returncode, 0)
+        self.assertEqual(in_shell('"$0" producer "$1" x <&- >&-', self.queue).returncode, 0)
         self.assertEqual(self.bodies(), [b"x"])
 
     def test_files(self):
@@ -218,19 +218,19 @@ class ProducerTest(unittest.TestCase):
 
     def test_a_reader_who_goes_does_not_stop_us(self):
         self.declare()
-        done = subprocess.run(["bash", "-c", 'seq 20000 | "$0" -u "$1" --print id "$2" | head -n 1; '
-                               'exit ${PIPESTATUS[1]}', PRODUCER, URL, self.queue],
+        done = subprocess.run(["bash", "-c", 'seq 20000 | "$0" producer -u "$1" --print id "$2" | head -n 1; '
+                               'exit ${PIPESTATUS[1]}', TASKWIRE, URL, self.queue],
                               capture_output=True, timeout=60)
         self.assertEqual(done.returncode, 0, done.stderr)
         self.assertIn(b"20000 confirmed", done.stderr)
         self.assertEqual(done.stdout.count(b"\n"), 1)
 
     def test_a_missing_queue_leaves_stdin_alone(self):
-        done = subprocess.run(["sh", "-c", '"$0" -u "$1" "$2"; echo $?; cat', PRODUCER, URL, self.queue],
+        done = subprocess.run(["sh", "-c", '"$0" producer -u "$1" "$2"; echo $?; cat', TASKWIRE, URL, self.queue],
                               input=b"precious\n", capture_output=True, timeout=60)
         self.assertEqual(done.stdout, b"78\nprecious\n")
         self.assertEqual(done.stderr.decode(),
-                         f"taskwire-producer: queue '{self.queue}' does not exist\n"
+                         f"taskwire producer: queue '{self.queue}' does not exist\n"
                          "  start a worker first, or create it: taskwire producer --create "
                          f"{self.queue} </dev/null  # add your --url\n")
 
@@ -241,7 +241,7 @@ class ProducerTest(unittest.TestCase):
             self.assertEqual((refused.code, f"queue '{name}' does not exist" in refused.stderr),
                              (78, True), refused.stderr)
             command = refused.last.partition("create it: ")[2]
-            tools = os.path.dirname(PRODUCER) + ":" + os.environ["PATH"]
+            tools = os.path.dirname(TASKWIRE) + ":" + os.environ["PATH"]
             subprocess.run(["sh", "-c", command], check=True, timeout=60,
                            env={**os.environ, "PATH": tools, "AMQP_URL": URL})
             self.assertEqual(producer("--", name, "task").code, 0)
@@ -253,7 +253,7 @@ class ProducerTest(unittest.TestCase):
 
     def test_bodies_leave_stdin_alone(self):
         self.declare()
-        done = subprocess.run(["sh", "-c", '"$0" -q -u "$1" "$2" body; cat', PRODUCER, URL, self.queue],
+        done = subprocess.run(["sh", "-c", '"$0" producer -q -u "$1" "$2" body; cat', TASKWIRE, URL, self.queue],
                               input=b"precious\n", capture_output=True, timeout=60)
         self.assertEqual((done.stdout, done.stderr), (b"precious\n", b""))
 
@@ -309,7 +309,7 @@ class ProducerTest(unittest.TestCase):
         port = free_port()
         done = producer(self.queue, "x", url=f"amqp://127.0.0.1:{port}/")
         self.assertEqual(done.code, 69)
-        self.assertEqual(done.stderr, f"taskwire-producer: no broker at 127.0.0.1:{port}\n"
+        self.assertEqual(done.stderr, f"taskwire producer: no broker at 127.0.0.1:{port}\n"
                                       "  is RabbitMQ running? set --url or $AMQP_URL\n")
 
     def test_a_queue_with_other_arguments_is_used_as_it_is(self):
@@ -392,7 +392,7 @@ class ProducerTest(unittest.TestCase):
     def test_rejects_hold_no_half_of_a_task(self):
         self.declare()
         path = f"/tmp/{self.queue}"
-        process = subprocess.Popen([PRODUCER, "-u", URL, "--max-size", "5", "--rejects", path, self.queue],
+        process = subprocess.Popen([*PRODUCER, "-u", URL, "--max-size", "5", "--rejects", path, self.queue],
                                    stdin=subprocess.PIPE, stderr=subprocess.PIPE)
         self.addCleanup(process.kill)
         self.addCleanup(lambda: os.path.exists(path) and os.remove(path))
@@ -425,7 +425,7 @@ class ProducerTest(unittest.TestCase):
         self.declare()
         path = self.file_with(b"")
         os.remove(path)
-        process = self.enterContext(subprocess.Popen([PRODUCER, "-qu", URL, "--csv", "--rejects", path, self.queue],
+        process = self.enterContext(subprocess.Popen([*PRODUCER, "-qu", URL, "--csv", "--rejects", path, self.queue],
                                                      stdin=subprocess.PIPE, bufsize=0))
         self.addCleanup(process.kill)
         until(lambda: os.path.exists(path), "the file of rejects")
@@ -483,14 +483,14 @@ class ProducerTest(unittest.TestCase):
     def test_rejects_can_be_fed_again_through_a_pipe_into_the_same_file(self):
         self.declare()
         path = self.file_with(MORE_THAN_PIPES_HOLD)
-        done = in_shell('cat "$2" | "$0" --rejects "$2" "$1"', self.queue, path)
+        done = in_shell('cat "$2" | "$0" producer --rejects "$2" "$1"', self.queue, path)
         self.assertEqual(done.returncode, 0, done.stderr)
         self.assertEqual((self.count(), self.content_of(path)), (400, b""))
 
     def test_who_stops_while_he_reads_his_own_rejects_leaves_the_rest(self):
         self.declare(arguments={"x-max-length": 2, "x-overflow": "reject-publish"})
         path = self.file_with(MORE_THAN_PIPES_HOLD)
-        script = 'cat "$2" | "$0" -W 1 --stop-on-error --rejects "$2" "$1"'
+        script = 'cat "$2" | "$0" producer -W 1 --stop-on-error --rejects "$2" "$1"'
         for _ in "twice":
             done = in_shell(script, self.queue, path)
             self.assertEqual(done.returncode, 75, done.stderr)
@@ -507,7 +507,7 @@ class ProducerTest(unittest.TestCase):
         self.declare(arguments={"x-max-length": 1, "x-overflow": "reject-publish"})
         path = self.file_with(b"")
         # A limit of 1 KiB for each file is a disk that is full.
-        done = in_shell('trap "" XFSZ; ulimit -f 1; "$0" -W 1 --rejects "$2" "$1" taken "${@:3}"',
+        done = in_shell('trap "" XFSZ; ulimit -f 1; "$0" producer -W 1 --rejects "$2" "$1" taken "${@:3}"',
                         self.queue, path, *["x" * 300] * 5)
         self.assertEqual(done.returncode, 1, done.stderr)
         self.assertEqual(self.content_of(path), (b"x" * 300 + b"\n") * 3)
@@ -517,9 +517,9 @@ class ProducerTest(unittest.TestCase):
         self.declare(arguments={"x-max-length": 1, "x-overflow": "reject-publish"})
         self.assertEqual(producer(self.queue, "taken").code, 0)
         path = self.file_with(b"before\n")
-        for script in ('printf "a\\n" | "$0" --rejects /dev/stderr "$1" 2>>"$2"',
-                       'printf "a\\n" | "$0" --rejects >(cat >>"$2") "$1" 2>&1 | cat',
-                       'mkfifo "$2.p"; cat "$2.p" >>"$2" & printf "a\\n" | "$0" --rejects "$2.p" "$1"; '
+        for script in ('printf "a\\n" | "$0" producer --rejects /dev/stderr "$1" 2>>"$2"',
+                       'printf "a\\n" | "$0" producer --rejects >(cat >>"$2") "$1" 2>&1 | cat',
+                       'mkfifo "$2.p"; cat "$2.p" >>"$2" & printf "a\\n" | "$0" producer --rejects "$2.p" "$1"; '
                        'wait; rm "$2.p"'):
             with self.subTest(script):
                 in_shell(script, self.queue, path)
@@ -532,7 +532,7 @@ class ProducerTest(unittest.TestCase):
         self.declare(arguments={"x-max-length": 2000, "x-overflow": "reject-publish"})
         rejects, write_end = os.pipe()
         self.addCleanup(os.close, rejects)
-        process = subprocess.Popen([PRODUCER, "-u", URL, "--print", "id", "--rejects", f"/dev/fd/{write_end}",
+        process = subprocess.Popen([*PRODUCER, "-u", URL, "--print", "id", "--rejects", f"/dev/fd/{write_end}",
                                     self.queue], stdin=subprocess.PIPE, stdout=subprocess.PIPE,
                                    stderr=subprocess.PIPE, pass_fds=[write_end])
         self.addCleanup(process.kill)
@@ -554,7 +554,7 @@ class ProducerTest(unittest.TestCase):
         same = os.path.join(os.path.dirname(path), ".", "tasks")
         for arguments, stdin in (["-f", path], subprocess.PIPE), ([], open(path, "rb")):
             with self.subTest(arguments):
-                done = subprocess.run([PRODUCER, "-u", URL, "--rejects", same, self.queue, *arguments],
+                done = subprocess.run([*PRODUCER, "-u", URL, "--rejects", same, self.queue, *arguments],
                                       stdin=stdin, capture_output=True, timeout=60)
                 self.assertEqual(done.returncode, 64, done.stderr)
                 self.assertIn(b"is also the input", done.stderr)
@@ -564,7 +564,7 @@ class ProducerTest(unittest.TestCase):
     def test_an_interrupt_waits_for_confirms(self):
         self.declare()
         endless = subprocess.Popen(["yes", "task"], stdout=subprocess.PIPE)
-        process = subprocess.Popen([PRODUCER, "-u", URL, "--print", "id", self.queue],
+        process = subprocess.Popen([*PRODUCER, "-u", URL, "--print", "id", self.queue],
                                    stdin=endless.stdout, stdout=subprocess.PIPE, stderr=subprocess.PIPE)
         self.addCleanup(process.kill)
         endless.stdout.close()
@@ -581,7 +581,7 @@ class ProducerTest(unittest.TestCase):
 
     def test_hangup_ignored_stays_ignored(self):
         self.declare()
-        process = subprocess.Popen([PRODUCER, "-u", URL, "--print", "id", self.queue],
+        process = subprocess.Popen([*PRODUCER, "-u", URL, "--print", "id", self.queue],
                                    stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.PIPE,
                                    preexec_fn=lambda: signal.signal(signal.SIGHUP, signal.SIG_IGN))
         self.addCleanup(process.kill)
@@ -603,7 +603,7 @@ class ProducerTest(unittest.TestCase):
         self.addCleanup(os.remove, path)
         main_end, terminal = pty.openpty()
         with open(path, "rb") as file:
-            process = subprocess.Popen([PRODUCER, "-u", URL, self.queue], stdin=file, stderr=terminal,
+            process = subprocess.Popen([*PRODUCER, "-u", URL, self.queue], stdin=file, stderr=terminal,
                                        env={**os.environ, "TERM": "xterm"})
         os.close(terminal)
         shown = shown_on(main_end)
@@ -617,7 +617,7 @@ class ProducerTest(unittest.TestCase):
     @needs_terminal
     def test_somebody_at_a_terminal_gets_help(self):
         main_end, terminal = pty.openpty()
-        done = subprocess.run([PRODUCER, "-u", URL, self.queue], stdin=terminal, capture_output=True, timeout=60)
+        done = subprocess.run([*PRODUCER, "-u", URL, self.queue], stdin=terminal, capture_output=True, timeout=60)
         os.close(terminal)
         os.close(main_end)
         self.assertEqual(done.returncode, 64)
@@ -631,7 +631,7 @@ class ProducerTest(unittest.TestCase):
         self.addCleanup(os.close, terminal)
 
         def on_terminal(*arguments, **environment):
-            return subprocess.run([PRODUCER, "-u", URL, self.queue, *arguments], stdin=terminal, timeout=60,
+            return subprocess.run([*PRODUCER, "-u", URL, self.queue, *arguments], stdin=terminal, timeout=60,
                                   capture_output=True, env={**os.environ, **environment}).returncode
         self.assertEqual(on_terminal(TASKWIRE_CREATE="1"), 64)
         self.assertEqual(on_terminal("--create", "-"), 64)
@@ -646,7 +646,7 @@ class ProducerTest(unittest.TestCase):
         read_end, write_end = os.pipe()
         os.write(write_end, b"a\n")
         os.close(write_end)
-        subprocess.run([PRODUCER, "-q", "-u", URL, self.queue], stdin=read_end, check=True, timeout=60)
+        subprocess.run([*PRODUCER, "-q", "-u", URL, self.queue], stdin=read_end, check=True, timeout=60)
         self.assertTrue(os.get_blocking(read_end))
         os.close(read_end)
 

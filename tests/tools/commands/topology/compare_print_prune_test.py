@@ -1,12 +1,12 @@
 #!/usr/bin/env python3
-"""taskwire-worker topology on a real broker: it compares, prints and deletes queues."""
+"""taskwire topology on a real broker: it compares, prints and deletes queues."""
 import os
 import subprocess
 
 import pika
 
 import worker_support
-from harness.paths import BROKER_DIR, BROKER_SH, WORKER
+from harness.paths import BROKER_DIR, BROKER_SH, TASKWIRE
 from worker_support import WorkerCase, until
 
 RUNGS = [1_000, 10_000, 60_000, 600_000, 3_600_000, 21_600_000, 86_400_000]
@@ -16,7 +16,7 @@ class Topology(WorkerCase):
     rungs_ms = [*RUNGS, 5_000, 7_000]
 
     def topology(self, *options, expect=0):
-        done = subprocess.run([WORKER, "topology", "--url", self.broker, self.queue,
+        done = subprocess.run([TASKWIRE, "topology", "--url", self.broker, self.queue,
                                *options], capture_output=True, text=True, timeout=60)
         self.assertEqual(done.returncode, expect, done.stderr)
         return done.stdout, done.stderr
@@ -107,7 +107,7 @@ class NoLeader(WorkerCase):
         self.given_rung({"x-queue-type": "quorum"})
         self.leader("ra:stop_server(quorum_queues, {L, node()})")
         self.assertEqual(self.count(self.rung(5_000)), 0)
-        done = subprocess.run([WORKER, "topology", "--url", self.broker, self.queue,
+        done = subprocess.run([TASKWIRE, "topology", "--url", self.broker, self.queue,
                                "--prune", "--retry", "1s", "--yes", "--settle", "10ms"],
                               capture_output=True, text=True, timeout=60)
         self.assertEqual(done.returncode, 75, done.stderr)

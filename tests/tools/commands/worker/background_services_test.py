@@ -164,7 +164,7 @@ class Pause(ServicesCase):
         other = pika.BlockingConnection(pika.URLParameters(url))
         proxy = MethodProxy(url)
         self.addCleanup(proxy.stop)
-        with subprocess.Popen([PRODUCER, "-q", "--url", proxy.url, self.queue, "task"]) as producer:
+        with subprocess.Popen([*PRODUCER, "-q", "--url", proxy.url, self.queue, "task"]) as producer:
             until(lambda: proxy.request_count > 3, "the refusal of a login")
             other.close()
         self.assertEqual((producer.returncode, self.count()), (0, 1))

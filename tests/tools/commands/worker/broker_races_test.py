@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""taskwire-worker with a scripted broker, at moments that a real one hits only by chance."""
+"""taskwire worker with a scripted broker, at moments that a real one hits only by chance."""
 import collections
 import signal
 import struct

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""taskwire-worker whose next connection leads to a node of another version: a cluster is upgraded
+"""taskwire worker whose next connection leads to a node of another version: a cluster is upgraded
 node by node. A scripted broker plays all of them."""
 import socket
 import struct

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""What commands do to taskwire-worker: they leave processes behind, stop, want a terminal, become
+"""What commands do to taskwire worker: they leave processes behind, stop, want a terminal, become
 another user, or cannot be executed. And what it does for them: job control, redrawn output and open files."""
 import os
 import pty
@@ -49,7 +49,7 @@ class Processes(WorkerCase):
         pids = [int(process.stdout.readline()) for _ in range(2)]
         self.assertEqual(len(os.listdir(self.folder.name)), 1)
         with open(f"/proc/{children_of(process)[0]}/cmdline", encoding="ascii") as file:
-            self.assertNotIn("taskwire-worker", file.read())  # or `pkill -f` would kill it, too
+            self.assertNotIn("taskwire\0worker", file.read())  # or `pkill -f` would kill it, too
         process.send_signal(signal.SIGKILL)
         until(lambda: all(map(has_ended, pids)), "the end of what the command has started")
         until(lambda: not os.listdir(self.folder.name), "the end of its file")

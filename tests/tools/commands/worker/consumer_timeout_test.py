@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""taskwire-worker with tasks that run longer than the broker waits for an acknowledgement.
+"""taskwire worker with tasks that run longer than the broker waits for an acknowledgement.
 
 It has brokers of its own, because they must be impatient. With TASKWIRE_TEST_LONG=1 tasks also run
 for 3 and 10 minutes on a broker that waits for one, the least that RabbitMQ advises.

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Delayed tasks: taskwire-worker begins none too early, and sends early ones on."""
+"""Delayed tasks: taskwire worker begins none too early, and sends early ones on."""
 import datetime
 import signal
 import subprocess
@@ -49,7 +49,7 @@ class Delays(DelayCase):
     def test_a_task_begins_at_its_time_and_at_most_a_second_later(self):
         self.declare()
         begun = now_ms()
-        subprocess.run([PRODUCER, "-q", "--url", self.broker, "--delay", "2500ms",
+        subprocess.run([*PRODUCER, "-q", "--url", self.broker, "--delay", "2500ms",
                         self.queue, "task"], check=True, timeout=60)
         out, _ = self.work("--once", self.queue, "--shell", f"{WHEN}; echo $TASK_H_TASK_NOT_BEFORE")
         at, due = map(int, out.split())
@@ -63,7 +63,7 @@ class Delays(DelayCase):
             env = with_faketime(self.folder.name, FAKETIME=offset)
             for wrong in ("producer", "worker"):
                 with self.subTest(offset=offset, wrong=wrong):
-                    commands = {"producer": [PRODUCER, "-q", "--url", self.broker,
+                    commands = {"producer": [*PRODUCER, "-q", "--url", self.broker,
                                              "--delay", "2s", self.queue, "task"],
                                 "worker": self.command("-q", "--once", self.queue, "true")}
                     begun = time.monotonic()
@@ -151,14 +151,14 @@ class Delays(DelayCase):
 
     def test_exit_when_empty_waits_for_delayed_tasks(self):
         self.declare()
-        subprocess.run([PRODUCER, "-q", "--url", self.broker, "--delay", "3s",
+        subprocess.run([*PRODUCER, "-q", "--url", self.broker, "--delay", "3s",
                         self.queue, "task"], check=True, timeout=60)
         out, _ = self.work("--exit-when-empty", self.queue, "cat")
         self.assertEqual(out, b"task")
 
     def test_a_long_wait_is_told_and_another_end_does_without(self):
         self.declare()
-        subprocess.run([PRODUCER, "-q", "--url", self.broker, "--delay", "30d",
+        subprocess.run([*PRODUCER, "-q", "--url", self.broker, "--delay", "30d",
                         self.queue, "task"], check=True, timeout=60)
         _, err = self.work("--exit-when-empty", "--exit-when-idle", "1s", self.queue, "cat")
         self.assertIn(f"waiting for the delayed tasks and retries in '{self.rung(86_400_000)}'", err)
@@ -170,7 +170,7 @@ class Priorities(DelayCase):
     rungs_ms = (*RUNGS_MS, 3_000)
 
     def produce(self, *arguments, lines=None):
-        subprocess.run([PRODUCER, "-q", "--url", self.broker, self.queue, *arguments],
+        subprocess.run([*PRODUCER, "-q", "--url", self.broker, self.queue, *arguments],
                        input=lines, check=True, timeout=60)
 
     def assert_separate(self, time_ms, normal, high):

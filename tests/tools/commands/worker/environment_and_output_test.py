@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""What taskwire-worker gives to commands, and what it prints, to readers of every speed."""
+"""What taskwire worker gives to commands, and what it prints, to readers of every speed."""
 import json
 import os
 import re

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""What taskwire-worker tells probes, Prometheus and systemd. It prints how soon each fault is seen."""
+"""What taskwire worker tells probes, Prometheus and systemd. It prints how soon each fault is seen."""
 import email.utils
 import http.client
 import os
@@ -15,7 +15,7 @@ import pika
 import worker_support
 from harness.broker import own_cluster
 from harness.long_form import LONG
-from harness.paths import BROKER_SH, WORKER
+from harness.paths import BROKER_SH, TASKWIRE
 from partition import Partition
 from worker_support import Gate, OwnBrokerCase, PATIENCE_S, WorkerCase, until
 
@@ -35,7 +35,7 @@ class HealthCase(WorkerCase):
         return [*self.inside, *super().command(*arguments, url=url)]
 
     def check(self, path="/ready"):
-        done = subprocess.run([WORKER, "check", f"unix:{self.socket}:{path}"],
+        done = subprocess.run([TASKWIRE, "check", f"unix:{self.socket}:{path}"],
                               stdout=subprocess.PIPE, text=True)
         return done.returncode, done.stdout
 
@@ -185,7 +185,7 @@ class Http(HealthCase):
         subprocess.run(["promtool", "check", "metrics"], input=text, text=True, check=True)
         self.assertEqual(self.get("/live?verbose", "HEAD"), (200, ""))
         self.assertEqual((self.get("/")[0], self.get("/live", "DELETE")[0]), (404, 405))
-        subprocess.run([WORKER, "check", f"http://localhost:{self.port}"], check=True)
+        subprocess.run([TASKWIRE, "check", f"http://localhost:{self.port}"], check=True)
         with open("/proc/net/tcp", encoding="ascii") as sockets:
             self.assertIn(f" 0100007F:{self.port:04X} 00000000:0000 0A", sockets.read())
 
@@ -216,17 +216,10 @@ class Http(HealthCase):
         until(lambda: self.ask(haproxy).status == 503, "a draining worker")
         self.assertEqual(self.ask(b"OPTIONS /live HTTP/1.0\r\n\r\n").status, 200)
 
-    def test_check_is_still_the_name_of_a_queue(self):
-        done = subprocess.run([WORKER, "check", "--url", self.broker, "--must-exist", "cat"],
-                              stderr=subprocess.PIPE, text=True)
-        self.assertIn("queue 'check' does not exist", done.stderr)
-
 
 class Check(HealthCase):
     def ask(self, *arguments):
-        done = subprocess.run([WORKER, "check", *arguments], capture_output=True, text=True,
-                              env={**os.environ, "AMQP_URL": self.broker, "TASKWIRE_MUST_EXIST": "true"},
-                              timeout=PATIENCE_S)
+        done = subprocess.run([TASKWIRE, "check", *arguments], capture_output=True, text=True, timeout=PATIENCE_S)
         return done.returncode, done.stdout + done.stderr
 
     def test_it_takes_each_address_of_health(self):
@@ -242,10 +235,6 @@ class Check(HealthCase):
         self.watched()
         self.assertEqual(self.check("/nonsense/"), (1, "not found; use /live, /ready or /metrics\n"))
         self.assertEqual(self.check("/"), (0, "ok\n"))
-
-    def test_a_command_makes_it_the_name_of_a_queue(self):
-        for command in (["cat"], ["/bin/cat"], ["--", "/bin/cat"], ["--shell", "cat"]):
-            self.assertIn("queue 'check' does not exist", self.ask(*command)[1])
 
 
 class ServiceManager(HealthCase):

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Faults around taskwire-worker: slow readers, signals to its commands, a machine short of
+"""Faults around taskwire worker: slow readers, signals to its commands, a machine short of
 resources, a stream in place of a queue."""
 import os
 import resource
@@ -10,7 +10,7 @@ import time
 import unittest
 
 import worker_support
-from harness.paths import BROKER_DIR, BROKER_SH, PRODUCER, WORKER
+from harness.paths import BROKER_DIR, BROKER_SH, PRODUCER, TASKWIRE, WORKER
 from worker_support import Gate, WorkerCase
 
 
@@ -105,7 +105,7 @@ class EndNotReached(WorkerCase):
         self.finish(process, expect=75)
 
     def command(self, *arguments, url=None):
-        return [WORKER, *([] if "-u" in arguments else ["-u", self.broker]),
+        return [*WORKER, *([] if "-u" in arguments else ["-u", self.broker]),
                 *arguments]
 
 
@@ -136,7 +136,7 @@ class ShortOfSomething(WorkerCase):
         resource.prlimit(process.pid, resource.RLIMIT_AS, (size, size))
         gate.let_go()
         _, err = self.finish(process, expect=75)
-        self.assertIn("taskwire-worker: out of memory", err)
+        self.assertIn("taskwire worker: out of memory", err)
         self.until_count(1)
 
 
@@ -147,7 +147,7 @@ class ShortOfSomething(WorkerCase):
                 os.setgid(65534)
                 os.setuid(65534)
             resource.setrlimit(what, (limit, limit))
-        done = subprocess.run([*command[:1], "-u", self.broker, *command[1:]], capture_output=True,
+        done = subprocess.run([*command[:2], "-u", self.broker, *command[2:]], capture_output=True,
                               stdin=subprocess.DEVNULL, preexec_fn=give_up_rights,
                               cwd=self.folder.name, timeout=worker_support.PATIENCE_S)
         return done.returncode, done.stderr.decode()
@@ -159,9 +159,9 @@ class ShortOfSomething(WorkerCase):
 
     def test_without_a_thread_they_say_so(self):
         self.given(b"task")
-        for tool, *arguments in ((WORKER, "--once", self.queue),
-                                 (PRODUCER, self.queue, "task")):
-            with self.subTest(tool):
+        for tool, *arguments in ((*WORKER, "--once", self.queue),
+                                 (*PRODUCER, self.queue, "task")):
+            with self.subTest(arguments[0]):
                 code, err = self.limited(resource.RLIMIT_NPROC, 1, self.everybodys(tool),
                                          *arguments)
                 self.assertEqual(code, 75, err)
@@ -169,10 +169,10 @@ class ShortOfSomething(WorkerCase):
 
     def test_without_descriptors_they_say_so(self):
         self.declare()
-        tool = self.everybodys(PRODUCER)
+        tool = self.everybodys(TASKWIRE)
         codes = set()
         for limit in range(5, 16):
-            code, err = self.limited(resource.RLIMIT_NOFILE, limit, tool, self.queue, "task")
+            code, err = self.limited(resource.RLIMIT_NOFILE, limit, tool, "producer", self.queue, "task")
             codes.add(code)
             if code != 0:
                 self.assertEqual(code, 75, err)

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""taskwire-worker with every pair of its scheduling options, judged from a ledger that its commands
+"""taskwire worker with every pair of its scheduling options, judged from a ledger that its commands
 write: each task succeeds exactly once, none is redelivered, and no limit is exceeded."""
 import collections
 import itertools
@@ -69,7 +69,7 @@ class Pairs(WorkerCase):
                 self.channel.queue_declare(queue, durable=True, arguments={"x-single-active-consumer": True})
             numbers = range(TASK_COUNT)[index::len(queues)]
             for part, delay in ((numbers[3:], ()), (numbers[:3], ("--delay", "1500ms") * row["delays"])):
-                subprocess.run([PRODUCER, "-q", "--url", self.broker, "--create", "--queue-type",
+                subprocess.run([*PRODUCER, "-q", "--url", self.broker, "--create", "--queue-type",
                                 "quorum" if row["queue type"] == "quorum" else "classic", *delay, queue],
                                input="".join(f"{each}{' bad' * (each in bad)}\n" for each in part), text=True,
                                check=True)

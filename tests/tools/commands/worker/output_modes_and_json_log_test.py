@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""--output and --log-format of taskwire-worker."""
+"""--output and --log-format of taskwire worker."""
 import datetime
 import fcntl
 import json

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Which tasks taskwire-worker takes, and when: several queues, a rate, batches."""
+"""Which tasks taskwire worker takes, and when: several queues, a rate, batches."""
 import collections
 import datetime
 import json
@@ -125,7 +125,7 @@ class Queues(SupplyCase):
 
 class Sources(SupplyCase):
     def test_a_mistyped_exchange_creates_no_queue(self):
-        for tool in ([WORKER], [PRODUCER, "--create"]):
+        for tool in ([*WORKER], [*PRODUCER, "--create"]):
             done = subprocess.run([*tool, "--url", self.broker, "--bind", "missing:a", self.queue, "true"],
                                   capture_output=True, text=True, timeout=60)
             self.assertEqual(done.returncode, 78, done.stderr)
@@ -148,7 +148,7 @@ class Sources(SupplyCase):
         self.given(*bodies, message_id="id", type="mail", headers={"to": [1, "a"]})
         out, _ = self.work("--jsonl", "--exit-when-empty", self.queue)
         self.assertEqual(json.loads(out.splitlines()[0])["body"], "two\nlines")
-        subprocess.run([PRODUCER, "-q", "--url", self.broker, "--jsonl", "--create", self.other],
+        subprocess.run([*PRODUCER, "-q", "--url", self.broker, "--jsonl", "--create", self.other],
                        input=out, check=True)
         for each in bodies:
             _, has, body = self.take(self.other)

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""taskwire-worker with late acknowledgements, with lost connections, and with a broker that dies.
+"""taskwire worker with late acknowledgements, with lost connections, and with a broker that dies.
 
 It has brokers of its own, because it kills one.
 """
@@ -110,7 +110,7 @@ class Outages(OwnBrokerCase):
         return super().start("-u", url, "-v", *arguments, stderr=self.log, **options)
 
     def command(self, *arguments, url=None):
-        return [WORKER, *arguments]
+        return [*WORKER, *arguments]
 
     def said(self):
         """The worker's messages since the last outage began."""

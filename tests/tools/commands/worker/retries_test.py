@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""What becomes of tasks that fail: taskwire-worker tries them again, and loses none."""
+"""What becomes of tasks that fail: taskwire worker tries them again, and loses none."""
 import os
 import signal
 import time

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""taskwire-worker on a real broker: it runs every task once, and keeps failed ones."""
+"""taskwire worker on a real broker: it runs every task once, and keeps failed ones."""
 import json
 import os
 import shutil
@@ -18,7 +18,7 @@ class Bodies(WorkerCase):
     def test_every_line_arrives_once(self):
         count = 10_000 if os.environ.get("TASKWIRE_SANITIZE") else 100_000  # such builds are much slower
         lines = "".join(f"{n}\n" for n in range(count))
-        subprocess.run([PRODUCER, "-q", "--url", self.broker, "--create",
+        subprocess.run([*PRODUCER, "-q", "--url", self.broker, "--create",
                         self.queue], input=lines, text=True, check=True, timeout=60)
         out, err = self.finish_backlog(self.start("--exit-when-empty", "-j", "2", self.queue), 0)
         # Not assertEqual, which would take hours for the differences of such lists.
@@ -104,7 +104,7 @@ class Commands(WorkerCase):
 
     def test_the_broker_s_url_is_passed_on_if_that_is_wanted(self):
         self.given(b"task")
-        self.work("--once", "--pass-url", self.queue, PRODUCER, "-q", self.queue,
+        self.work("--once", "--pass-url", self.queue, *PRODUCER, "-q", self.queue,
                   "{}, again")
         self.assertEqual(self.take()[2], b"task, again")
 

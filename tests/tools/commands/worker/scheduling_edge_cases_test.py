@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""taskwire-worker keeps its scheduling rules with combined options, unusual queues and broker faults."""
+"""taskwire worker keeps its scheduling rules with combined options, unusual queues and broker faults."""
 import collections
 import json
 import os
@@ -11,7 +11,7 @@ import time
 import pika
 
 import worker_support
-from harness.paths import WORKER
+from harness.paths import TASKWIRE
 from method_proxy import MethodProxy
 from scheduling_support import ECHO, SupplyCase
 from worker_support import OwnBrokerCase, until
@@ -270,7 +270,7 @@ class Trouble(SchedulingCase):
     rungs_ms = (3_600_000,)
 
     def ready(self):
-        return subprocess.run([WORKER, "check", self.ledger + ".socket"], capture_output=True,
+        return subprocess.run([TASKWIRE, "check", self.ledger + ".socket"], capture_output=True,
                               text=True, check=False).stdout
 
     def test_an_open_breaker_stops_only_its_own_queue(self):

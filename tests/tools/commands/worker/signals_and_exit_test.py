@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""How taskwire-worker ends: signals, limits, and its messages when the broker refuses."""
+"""How taskwire worker ends: signals, limits, and its messages when the broker refuses."""
 import os
 import pty
 import signal
@@ -255,13 +255,13 @@ class Refusals(WorkerCase):
 
     def test_a_wrong_password(self):
         err = self.refused(self.queue, expect=77, url=f"amqp://guest:secret@{self.where()}")
-        self.assertEqual(err, f"taskwire-worker: login refused for user 'guest' at {self.where()}\n"
+        self.assertEqual(err, f"taskwire worker: login refused for user 'guest' at {self.where()}\n"
                               "  check the user and the password in the URL; 'guest' works only "
                               "from localhost\n")
 
     def test_no_broker(self):
         err = self.refused("--reconnect", "no", self.queue, expect=69, url="amqp://127.0.0.1:1")
-        self.assertEqual(err, "taskwire-worker: no broker at 127.0.0.1:1\n"
+        self.assertEqual(err, "taskwire worker: no broker at 127.0.0.1:1\n"
                               "  is RabbitMQ running? set --url or $AMQP_URL\n")
 
     def test_no_such_vhost(self):

@@ -10,7 +10,7 @@ import time
 
 import signals
 import worker_support
-from harness.paths import PRODUCER, WORKER
+from harness.paths import PRODUCER, TASKWIRE
 from harness.process import is_running
 from stay_open_support import DONE, StayOpenCase, loop
 from worker_support import Gate, children_of, until
@@ -323,7 +323,7 @@ class Observability(StayOpenCase):
         parent = "00-" + "a" * 32 + "-" + "b" * 16 + "-01"
         self.declare()
         for value in (parent, "not a context"):
-            subprocess.run([PRODUCER, "-qu", self.broker, self.queue, "task"], check=True,
+            subprocess.run([*PRODUCER, "-qu", self.broker, self.queue, "task"], check=True,
                            env={**os.environ, "TRACEPARENT": value, "TRACESTATE": "k=v"})
         out, _ = self.work("--exit-when-empty", self.queue, "--shell", 'echo "$TRACEPARENT $TRACESTATE"')
         self.assertEqual(out.decode(), f"{parent} k=v\n \n")
@@ -333,7 +333,7 @@ class Observability(StayOpenCase):
         invalid = [parent.replace("a", "0"), parent.replace("b", "0"), "ff" + parent[2:], parent + "-more"]
         self.declare()
         for value in invalid:
-            subprocess.run([PRODUCER, "-qu", self.broker, self.queue, "task"], check=True,
+            subprocess.run([*PRODUCER, "-qu", self.broker, self.queue, "task"], check=True,
                            env={**os.environ, "TRACEPARENT": value})
             self.assertNotIn("traceparent", self.take()[1].headers or {})
         for headers in ({"traceparent": parent}, {"tracestate": "k=v"},
@@ -350,7 +350,7 @@ class Observability(StayOpenCase):
         self.launch("--health", socket, *loop(DONE))
 
         def metrics():
-            return subprocess.run([WORKER, "check", f"unix:{socket}:/metrics"], capture_output=True,
+            return subprocess.run([TASKWIRE, "check", f"unix:{socket}:/metrics"], capture_output=True,
                                   text=True).stdout
 
         until(lambda: 'outcome="done"} 2' in metrics(), "both tasks")

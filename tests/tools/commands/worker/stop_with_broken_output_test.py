@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Every stop of taskwire-worker ends, whatever has happened to its stdout and stderr."""
+"""Every stop of taskwire worker ends, whatever has happened to its stdout and stderr."""
 import concurrent.futures
 import contextlib
 import ctypes

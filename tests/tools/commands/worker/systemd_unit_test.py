@@ -8,7 +8,7 @@ import subprocess
 import tempfile
 
 import worker_support
-from harness.paths import TOOLS, WORKER
+from harness.paths import TASKWIRE, TOOLS
 from harness.process import spawn
 from worker_support import Gate, PATIENCE_S, ProcessCase, WorkerCase
 
@@ -36,7 +36,7 @@ class CommandLine(WorkerCase):
             return re.sub(r"/etc/taskwire|%S", str(folder), word).replace("%i", instance)
 
         variables.update(expand(each).split("=", 1) for each in (*setting("Environment"), *override))
-        return spawn(self, [WORKER, *map(expand, setting("ExecStart")[1:])],
+        return spawn(self, [TASKWIRE, *map(expand, setting("ExecStart")[1:])],
                      env={"PATH": os.environ["PATH"], **variables}, stdin=subprocess.DEVNULL,
                      stdout=subprocess.PIPE, stderr=subprocess.PIPE)
 
@@ -48,9 +48,9 @@ class CommandLine(WorkerCase):
                 self.start(*arguments, stdout=log, stderr=log, env={**os.environ, "JOURNAL_STREAM": stream}).wait()
                 log.seek(0)
                 return log.read().decode()
-        self.assertRegex(log_of("--no-such-option"), r"^<3>taskwire-worker: .*\n<3>  .*\n$")
+        self.assertRegex(log_of("--no-such-option"), r"^<3>taskwire worker: .*\n<3>  .*\n$")
         self.assertNotIn("<3>", log_of("--no-such-option", is_journal=False))
-        for form, start in (("text", "taskwire-worker: "), ("json", "{")):
+        for form, start in (("text", "taskwire worker: "), ("json", "{")):
             self.given(b"")
             log = log_of("--log-format", form, "--once", "--retry", "none", "--prefetch", "1", self.queue,
                          "--shell", "printf unfinished; false")

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""taskwire-worker with a broker that does not answer: its queue has no majority, or it hangs.
+"""taskwire worker with a broker that does not answer: its queue has no majority, or it hangs.
 
 It has a cluster of its own, and stops nodes of it.
 """

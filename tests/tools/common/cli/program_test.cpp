@@ -45,7 +45,7 @@ std::string complaint(std::vector<std::string> arguments) {
         pointers.reserve(arguments.size());
         for (std::string& each : arguments)
             pointers.push_back(each.data());
-        ::_exit(run_program({"tool", "tool"}, pointers, fail));
+        ::_exit(run_program("tool", pointers, fail));
     }
     ::close(ends[1]);
     std::string text(1'000, ' ');
@@ -75,7 +75,7 @@ TEST_CASE("descriptors that are closed at the start are no file of ours") {
     if (pid == 0) {
         for (int descriptor = 0; descriptor < 3; ++descriptor)
             ::close(descriptor);
-        ::_exit(run_program({"tool", "tool"}, {}, count_null_devices));
+        ::_exit(run_program("tool", {}, count_null_devices));
     }
     int status = 0;
     REQUIRE(::waitpid(pid, &status, 0) == pid);

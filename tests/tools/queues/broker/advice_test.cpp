@@ -12,7 +12,7 @@ using taskwire::reply_code;
 
 namespace {
 
-const advice_context context{"taskwire-producer", "mq1:5671", "app", "nov", "q"};
+const advice_context context{"taskwire producer", "mq1:5671", "app", "nov", "q"};
 
 advice of(std::error_code code, std::string_view text = {}) {
     return advise(code, text, context);

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""taskwire-worker where a broker allows few queues, channels and connections, and with streams."""
+"""taskwire worker where a broker allows few queues, channels and connections, and with streams."""
 import json
 import signal
 import subprocess
@@ -62,7 +62,7 @@ class Limits(ProcessCase):
         return f"amqp://{self.name}{user}:pw@{self.host}{self.name}{vhost}"
 
     def produce(self, *arguments, vhost="", expect=0):
-        done = subprocess.run([PRODUCER, "--url", self.url_of(vhost=vhost), "--create",
+        done = subprocess.run([*PRODUCER, "--url", self.url_of(vhost=vhost), "--create",
                                *arguments], capture_output=True, text=True, timeout=60)
         self.assertEqual(done.returncode, expect, done.stderr)
         return done.stderr

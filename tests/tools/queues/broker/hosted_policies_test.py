@@ -18,7 +18,7 @@ import pika
 
 import worker_support
 from api_support import ApiCase
-from harness.paths import WORKER
+from harness.paths import TASKWIRE
 from worker_support import PATIENCE_S
 
 NAME = "policies-" + uuid.uuid4().hex[:8]
@@ -63,8 +63,8 @@ def definitions():
     return {"policies": policies, "parameters": parameters}
 
 
-def run_worker(*arguments):
-    return subprocess.run([WORKER, *arguments], stdin=subprocess.DEVNULL,
+def run_taskwire(*arguments):
+    return subprocess.run([TASKWIRE, *arguments], stdin=subprocess.DEVNULL,
                           capture_output=True, text=True, timeout=PATIENCE_S, check=False,
                           env={**os.environ, "AMQP_URL": Policies.url})
 
@@ -91,14 +91,14 @@ class Scenario:
                 channel.queue_delete(queue)
             self.connection.close()
 
-    def worker(self, *arguments):
-        done = run_worker(*arguments)
+    def taskwire(self, *arguments):
+        done = run_taskwire(*arguments)
         self.said += done.stderr
         return done
 
     def publish(self):
         """Returns the tasks that the broker has taken."""
-        self.worker("--exit-when-empty", self.queue)  # creates the queues
+        self.taskwire("worker", "--exit-when-empty", self.queue)  # creates the queues
         channel = self.connection.channel()
         channel.queue_declare(self.failed + ".dropped", durable=True)
         channel.confirm_delivery()
@@ -139,13 +139,13 @@ class Scenario:
         """Returns what is wrong, or ""."""
         tasks = self.publish()
         with tempfile.NamedTemporaryFile() as ledger:
-            worker = self.worker(
-                "--exit-when-empty", "--max-time", "20s" if self.key == "expires" else "8s",
+            worker = self.taskwire(
+                "worker", "--exit-when-empty", "--max-time", "20s" if self.key == "expires" else "8s",
                 "--drain-timeout", "5s", "--retry", f"{self.rung_ms}ms", "--jitter", "0",
                 "--breaker", "1000", "--ack-deadline", "1s", "--lease", "5s", "-j", "3",
                 self.queue, "--shell", self.command(ledger.name))
             for _ in range(3):
-                self.worker("failed", self.queue, "ls")
+                self.taskwire("failed", self.queue, "ls")
             found = set(ledger.read().decode().split())
         deadline = time.monotonic() + 5
         while found != tasks and time.monotonic() < deadline:
@@ -155,7 +155,7 @@ class Scenario:
         print(f"{self.key} over {self.place}: {len(tasks)} in, {len(found)} out"
               f"{'; ' + told[0] if told else ''}\n", end="")
         if (self.key, self.place) in LOSSES:
-            audit = self.worker("topology", "--api-url", Policies.api_url, self.queue)
+            audit = self.taskwire("topology", "--api-url", Policies.api_url, self.queue)
             if audit.returncode != 1 or not re.search(f"finding: .*policy '{self.queue}'", audit.stdout):
                 return f"{self.key} over {self.place}: the audit has no finding:\n{audit.stdout}{audit.stderr}"
             if expected is None or (told and worker.returncode != 0):
@@ -184,7 +184,7 @@ class Policies(ApiCase):
 
     def look(self, policy, times):
         queue = f"{NAME}-{policy}-failed"
-        run_worker("--exit-when-empty", queue)
+        run_taskwire("worker", "--exit-when-empty", queue)
         for name in (queue, queue + ".failed"):
             self.addCleanup(self.channel.queue_delete, name)
         tasks = [f"task-{number}" for number in range(5)]
@@ -193,7 +193,7 @@ class Policies(ApiCase):
             self.channel.basic_publish("", queue + ".failed", b"", pika.BasicProperties(
                 message_id=task, delivery_mode=2))
         for _ in range(times):
-            out = run_worker("failed", queue, "ls", "--json").stdout
+            out = run_taskwire("failed", queue, "ls", "--json").stdout
             self.assertEqual([json.loads(line)["id"] for line in out.splitlines()], tasks)
 
     def test_a_hundred_looks_cost_no_task(self):

@@ -52,8 +52,8 @@ class Ending:
         return self.raw_errors.decode()  # it is UTF-8, or the test fails
 
 
-PRODUCE = [PRODUCER, "q", "a task"]
-WORK = [WORKER, "q", "--", "true"]
+PRODUCE = [*PRODUCER, "q", "a task"]
+WORK = [*WORKER, "q", "--", "true"]
 
 
 class HostileCase(unittest.TestCase):
@@ -168,10 +168,10 @@ class Hostile(HostileCase):
                 ACK: lambda channel: closing(CLOSE, 0, 320, RUDE)}
         for command in (["--", "true"], ["--", "sh", "-c", "cat >&2; exit 77"]):
             with self.subTest(command=command):
-                ending = Ending([WORKER, "-v", "--once", "q", *command], Server(said))
+                ending = Ending([*WORKER, "-v", "--once", "q", *command], Server(said))
                 # A command's own stderr passes unchanged; our messages must be clean.
                 ours = b"\n".join(line for line in ending.raw_errors.split(b"\n")
-                                  if line.startswith(b"taskwire-worker"))
+                                  if line.startswith(b"taskwire worker"))
                 self.assertNotRegex(ours.decode(), NOT_FOR_TERMINALS)
                 self.assertIn(b"task ", ours)
 
@@ -186,7 +186,7 @@ class Hostile(HostileCase):
             return method(channel, DECLARE_OK, short(b"q") + struct.pack(">II", 0, consumers[-1]))
 
         server = Server({DECLARE: declared})
-        self.judge(Ending([WORKER, "--exit-when-empty", "q", "--", "true"], server), 0)
+        self.judge(Ending([*WORKER, "--exit-when-empty", "q", "--", "true"], server), 0)
         self.assertEqual(consumers[-2:], [True, True])
 
     def test_an_idle_worker_has_one_consumer(self):
@@ -204,7 +204,7 @@ class Hostile(HostileCase):
             return method(channel, DECLARE_OK, short(b"q") + struct.pack(">II", ready, 1))
 
         server = Server({CONSUME: consume, DECLARE: declared})
-        self.judge(Ending([WORKER, "--no-roll-call", "--exit-when-empty", "q", "--", "true"], server), 0)
+        self.judge(Ending([*WORKER, "--no-roll-call", "--exit-when-empty", "q", "--", "true"], server), 0)
         self.assertEqual(len(consumers), 1)
 
     def test_bombs_for_the_worker(self):
@@ -225,7 +225,7 @@ class Hostile(HostileCase):
         said = {CONSUME: lambda channel: [SAID[CONSUME](channel), method(
             channel, DELIVER, short(b"c") + struct.pack(">QB", 1, 0) + short(b"") + short(b"q")) + frame(
                 2, channel, struct.pack(">HHQH", 60, 0, 0, 0x2000) + struct.pack(">I", len(deep)) + deep)]}
-        ending = self.judge(Ending([WORKER, "--once", "q", "--", "true"], Server(said)), 1)
+        ending = self.judge(Ending([*WORKER, "--once", "q", "--", "true"], Server(said)), 1)
         self.assertIn("nested too deeply; moved to q.failed", ending.errors)
 
 
@@ -237,7 +237,7 @@ class Flood(HostileCase):
             yield SAID[CONSUME](channel)
             for tag in range(1, 1_000_001, 1_000):
                 yield b"".join(delivery(channel, each, b"x" * 100) for each in range(tag, tag + 1_000))
-        command = [WORKER, "--no-roll-call", "q", "--", "sleep", "60"]
+        command = [*WORKER, "--no-roll-call", "q", "--", "sleep", "60"]
         ending = self.judge(Ending(command, Server({CONSUME: flood})), 69)
         self.assertIn("the peer delivers but does not read acknowledgements", ending.errors)
 

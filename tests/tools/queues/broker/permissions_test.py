@@ -1,12 +1,12 @@
 #!/usr/bin/env python3
-"""taskwire-worker for users with few rights."""
+"""taskwire worker for users with few rights."""
 import os
 import re
 import signal
 import subprocess
 
 import worker_support
-from harness.paths import BROKER_DIR, BROKER_SH, PRODUCER, TASKWIRE, WORKER
+from harness.paths import BROKER_DIR, BROKER_SH, PRODUCER, TASKWIRE
 from worker_support import Gate, WorkerCase, until
 
 USER = "limited"
@@ -43,7 +43,7 @@ class Printed(RightsCase):
     def test_every_function_works(self):
         signal.alarm(8 * worker_support.PATIENCE_S)  # rabbitmqctl is slow on a busy machine
         self.allow("^$", "^$", "^$")
-        self.obey(self.tool(WORKER, "topology", self.queue, "--print", "ctl"))
+        self.obey(self.tool(TASKWIRE, "topology", self.queue, "--print", "ctl"))
         self.runs_a_batch()
         self.keeps_failed_tasks()
         self.inspects_and_steers()
@@ -61,17 +61,17 @@ class Printed(RightsCase):
                                (".*", "read permission for exchange")):
             self.allow("^$", write, "^$")
             with self.assertRaises(subprocess.CalledProcessError) as refusal:
-                self.tool(PRODUCER, "--create", *bind)
+                self.tool(*PRODUCER, "--create", *bind)
             self.assertEqual(refusal.exception.returncode, 77)
             self.assertIn(missing, refusal.exception.stderr)
-        self.obey(self.tool(WORKER, "topology", *bind, "--print", "ctl"))
+        self.obey(self.tool(TASKWIRE, "topology", *bind, "--print", "ctl"))
         until(lambda: self.channel.basic_publish("amq.topic", self.queue, b"") or self.count(),
               "the imported binding")
-        self.tool(PRODUCER, "--create", *bind)
+        self.tool(*PRODUCER, "--create", *bind)
 
     def runs_a_batch(self):
-        self.tool(PRODUCER, self.queue, "now")
-        self.tool(PRODUCER, "--delay", "1s", self.queue, "later")
+        self.tool(*PRODUCER, self.queue, "now")
+        self.tool(*PRODUCER, "--delay", "1s", self.queue, "later")
         out, err = self.work("--exit-when-empty", "--retry", "1s", self.queue, "--shell",
                              "echo $(cat) $TASK_ATTEMPT; [ $TASK_ATTEMPT = 2 ]")
         self.assertEqual(sorted(out.decode().splitlines()),
@@ -79,10 +79,10 @@ class Printed(RightsCase):
         self.assertIn("2 ok, 2 retried, 0 failed", err)
 
     def keeps_failed_tasks(self):
-        self.tool(PRODUCER, self.queue, "task")
+        self.tool(*PRODUCER, self.queue, "task")
         self.work("--once", "--retry", "none", self.queue, "false", expect=1)
-        self.assertIn("exit status 1", self.tool(WORKER, "failed", self.queue))
-        self.tool(WORKER, "failed", self.queue, "retry", "all")
+        self.assertIn("exit status 1", self.tool(TASKWIRE, "failed", self.queue))
+        self.tool(TASKWIRE, "failed", self.queue, "retry", "all")
         self.work("--once", self.queue, "true")
 
     def schedules_a_run(self):
@@ -130,7 +130,7 @@ class Printed(RightsCase):
 
     def takes_a_lease(self):
         gate = Gate(self.folder.name)
-        self.tool(PRODUCER, self.queue, "task")
+        self.tool(*PRODUCER, self.queue, "task")
         process = self.start("-v", "--ack-deadline", "1s", "--lease", "5s", self.queue, "--shell",
                              gate.shell())
         gate.await_begun()
@@ -174,7 +174,7 @@ class Missing(RightsCase):
         refusal = f"user '{USER}' has no write permission for exchange"
         self.assertEqual(self.work("--once", self.queue, "cat")[0], b"1")
         _, err = self.work(self.queue, "false", expect=77)
-        self.assertIn(f"taskwire-worker: {refusal}", err)
+        self.assertIn(f"taskwire worker: {refusal}", err)
         self.assertIn("0 ok, 0 failed, 1 returned", err)
         self.until_count(1)
 

@@ -30,13 +30,13 @@ class Tls(unittest.TestCase):
         return done.stdout, done.stderr
 
     def produce(self, *options, url=None, expect=0, **environment):
-        return self.run_tool(PRODUCER, "--create", "--queue-type", "classic", "-u",
+        return self.run_tool(*PRODUCER, "--create", "--queue-type", "classic", "-u",
                              url or self.url, *options, self.queue, "a task", expect=expect,
                              **environment)[1]
 
     def test_a_task_goes_there_and_comes_back(self):
         self.assertIn("1 confirmed", self.produce("--cacert", certificate("ca.pem")))
-        out, _ = self.run_tool(WORKER, "-u", self.url, "--once", self.queue,
+        out, _ = self.run_tool(*WORKER, "-u", self.url, "--once", self.queue,
                                TASKWIRE_CACERT=certificate("ca.pem"))
         self.assertEqual(out, "a task\n")
 
@@ -48,7 +48,7 @@ class Tls(unittest.TestCase):
         options = ["--cacert", certificate("ca.pem"), "--cert", certificate("client.pem"),
                    "--key", certificate("client-encrypted.key")]
         self.produce(*options, url=url, TASKWIRE_KEY_PASSPHRASE="let me in")
-        out, _ = self.run_tool(WORKER, "-u", url, *options, "--once", self.queue, "--", "sh", "-c",
+        out, _ = self.run_tool(*WORKER, "-u", url, *options, "--once", self.queue, "--", "sh", "-c",
                                'cat; echo "[$TASKWIRE_KEY_PASSPHRASE]"',
                                TASKWIRE_KEY_PASSPHRASE="let me in")
         self.assertEqual(out, "a task[]\n")
@@ -59,9 +59,9 @@ class Tls(unittest.TestCase):
 
     def test_certificates_from_pipes_serve_every_connection(self):
         self.produce("--cacert", certificate("ca.pem"))
-        script = 'exec "$0" --cacert <(cat "$1") --cert <(cat "$2") --key <(cat "$3") "${@:4}"'
+        script = 'exec "$0" "$1" --cacert <(cat "$2") --cert <(cat "$3") --key <(cat "$4") "${@:5}"'
         files = map(certificate, ("ca.pem", "client.pem", "client.key"))
-        _, said = self.run_tool("bash", "-c", script, WORKER, *files, "-u", self.url, "--once", self.queue,
+        _, said = self.run_tool("bash", "-c", script, *WORKER, *files, "-u", self.url, "--once", self.queue,
                                 "--", "sh", "-c", "exit 65", expect=1)
         self.assertIn(f"moved to {self.queue}.failed", said)
         self.assertNotIn("cannot open a second connection", said)

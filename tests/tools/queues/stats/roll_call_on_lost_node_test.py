@@ -47,8 +47,8 @@ class LostNode(OwnBrokerCase, AdminCase):
         return self.spawn("worker", self.queue, *arguments,
                           url=f"{self.lost.url},{self.url}".replace("guest:guest", login))
 
-    def add_user_of_0_4_0(self):
-        """Adds a user with the permissions that `topology --print ctl` of 0.4.0 prints, and returns the login."""
+    def add_limited_user(self):
+        """Adds a user whose permissions do not name the standby queue, and returns the login."""
         name = self.queue
         configure = rf"^{name}\\.((lease|reply)\\..+|roll-call|paused|schedule)$"
         read = rf"^({name}|{name}\\.failed|{name}\\.((retry|lease|reply)\\..+|roll-call|schedule))$"
@@ -57,7 +57,7 @@ class LostNode(OwnBrokerCase, AdminCase):
         return f"{name}:pw"
 
     def test_commands_reach_the_workers_while_the_node_of_the_roll_call_is_stopped(self):
-        gate, login = self.gate(), self.add_user_of_0_4_0()
+        gate, login = self.gate(), self.add_limited_user()
         self.produce()
         self.broker = self.url.replace("guest:guest", login)
         self.worker_on_lost_node("--ordinary-queues", "--shell", gate.shell(), login=login)

@@ -43,9 +43,7 @@ command_help help_text() {
              "turns it into further tasks.",
              "INT, TERM or HUP starts a graceful shutdown: the worker takes no more tasks and "
              "waits for those that are running. A second signal terminates them and returns them "
-             "to the queue. A third exits immediately.",
-             "If QUEUE is named failed, topology or check, put -- before it, because these words "
-             "are also subcommands of the worker."},
+             "to the queue. A third exits immediately."},
         .common_options = {"--jobs", "--shell", "--timeout", "--retry", "--reply", "--rate",
                            "--stay-open", "--exit-when-empty", "--once", "--url"},
         .statuses = {
