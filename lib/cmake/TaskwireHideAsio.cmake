@@ -1,4 +1,4 @@
-# Usage: cmake -D NM=nm -D OBJCOPY=objcopy -D AR=ar [-D PUBLIC_ASIO=OBJECT] -P TaskwireHideAsio.cmake ARCHIVE
+# Usage: cmake -D NM=nm -D OBJCOPY=objcopy -P TaskwireHideAsio.cmake ARCHIVE
 #
 # Appends ".taskwire" to the names of Asio's symbols in an archive. A linker keeps one definition of
 # each inline function, so it would otherwise mix ours with those of a program's own Asio, which can
@@ -7,10 +7,6 @@
 # Undefined symbols are renamed too, so the testing archive finds Asio in the client's.
 math(EXPR last "${CMAKE_ARGC} - 1")
 set(archive "${CMAKE_ARGV${last}}")
-if(PUBLIC_ASIO)
-    cmake_path(GET PUBLIC_ASIO FILENAME member)
-    execute_process(COMMAND ${AR} d ${archive} ${member} ERROR_QUIET) # of an earlier run
-endif()
 execute_process(COMMAND ${NM} -P ${archive} OUTPUT_VARIABLE table COMMAND_ERROR_IS_FATAL ANY)
 string(REGEX MATCHALL "\n[^ \n]+" names "${table}")
 list(TRANSFORM names STRIP)
@@ -33,6 +29,3 @@ file(WRITE ${archive}.names "" ${names})
 execute_process(COMMAND ${OBJCOPY} --redefine-syms=${archive}.names ${archive}
     COMMAND_ERROR_IS_FATAL ANY)
 file(REMOVE ${archive}.names)
-if(PUBLIC_ASIO)
-    execute_process(COMMAND ${AR} rs ${archive} ${PUBLIC_ASIO} COMMAND_ERROR_IS_FATAL ANY)
-endif()

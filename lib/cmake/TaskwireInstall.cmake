@@ -12,7 +12,7 @@ endif()
 configure_package_config_file(${CMAKE_CURRENT_LIST_DIR}/taskwireConfig.cmake.in
     ${CMAKE_CURRENT_BINARY_DIR}/taskwireConfig.cmake INSTALL_DESTINATION ${package_dir}
     PATH_VARS CMAKE_INSTALL_INCLUDEDIR)
-# What was written for an earlier version works with this one.
+# A project that asks for an earlier version gets this one; the changelog has the upgrade steps.
 write_basic_package_version_file(${CMAKE_CURRENT_BINARY_DIR}/taskwireConfigVersion.cmake
     COMPATIBILITY AnyNewerVersion)
 install(FILES
@@ -41,11 +41,6 @@ install(DIRECTORY ${PROJECT_SOURCE_DIR}/lib/docs ${PROJECT_SOURCE_DIR}/lib/examp
     DESTINATION ${CMAKE_INSTALL_DATAROOTDIR}/doc/libtaskwire-dev COMPONENT dev
     FILES_MATCHING PATTERN "*.md" PATTERN "*.[ch]pp" PATTERN "*.[ch]"
     REGEX "/older_project/CMakeLists.txt$")
-
-# Another name of the component.
-install(CODE "execute_process(COMMAND \"${CMAKE_COMMAND}\" --install \"${PROJECT_BINARY_DIR}\"
-    --prefix \"\${CMAKE_INSTALL_PREFIX}\" --component dev COMMAND_ERROR_IS_FATAL ANY)"
-    COMPONENT taskwire_development EXCLUDE_FROM_ALL)
 
 if(PROJECT_IS_TOP_LEVEL)
     add_custom_target(uninstall

@@ -58,29 +58,14 @@ endif()
 target_compile_definitions(taskwire_client PUBLIC ${definitions})
 set(TASKWIRE_PUBLIC_DEFINITIONS ${definitions} PARENT_SCOPE)
 
-# Only an archive that other projects link needs a second, public copy of Asio.
-if(hide_asio AND (TASKWIRE_INSTALL OR NOT PROJECT_IS_TOP_LEVEL))
-    add_library(taskwire_public_asio OBJECT taskwire/detail/async/public_asio.cpp)
-    set_target_properties(taskwire_public_asio PROPERTIES POSITION_INDEPENDENT_CODE ON UNITY_BUILD OFF)
-    target_compile_definitions(taskwire_public_asio PRIVATE ${definitions} ${own_definitions})
-    target_include_directories(taskwire_public_asio SYSTEM PRIVATE ${bridge} ${TASKWIRE_ASIO_INCLUDE_DIR})
-    target_link_libraries(taskwire_public_asio PRIVATE OpenSSL::SSL taskwire_build)
-    add_dependencies(taskwire_client taskwire_public_asio)
-endif()
-
 # Our own programs share the archive's Asio, which saves compile time. It is hidden when installed.
 if(PROJECT_IS_TOP_LEVEL)
     target_compile_definitions(taskwire_client INTERFACE "$<BUILD_INTERFACE:${own_definitions}>")
 endif()
 
-# Sets `result` to the command that hides Asio in a library's archive, whose path must follow it.
-function(taskwire_hide_asio_command result library)
-    set(command ${CMAKE_COMMAND} -D NM=${CMAKE_NM} -D OBJCOPY=${CMAKE_OBJCOPY} -D AR=${CMAKE_AR})
-    if(library STREQUAL "taskwire_client")
-        list(APPEND command -D PUBLIC_ASIO=$<TARGET_OBJECTS:taskwire_public_asio>)
-    endif()
-    set(${result} ${command} -P ${CMAKE_CURRENT_FUNCTION_LIST_DIR}/TaskwireHideAsio.cmake PARENT_SCOPE)
-endfunction()
+# The command that hides Asio in an archive, whose path must follow it.
+set(hide_asio_command ${CMAKE_COMMAND} -D NM=${CMAKE_NM} -D OBJCOPY=${CMAKE_OBJCOPY}
+    -P ${CMAKE_CURRENT_LIST_DIR}/TaskwireHideAsio.cmake)
 
 # Makes a library use the copy of Asio in the client's archive.
 function(taskwire_use_private_asio library)
@@ -90,9 +75,8 @@ function(taskwire_use_private_asio library)
     target_compile_definitions(${library} PRIVATE ${own_definitions})
     target_compile_options(${library} PRIVATE -fno-lto) # objcopy needs machine code
     if(NOT PROJECT_IS_TOP_LEVEL)
-        taskwire_hide_asio_command(command ${library})
         add_custom_command(TARGET ${library} POST_BUILD VERBATIM
-            COMMAND ${command} $<TARGET_FILE:${library}>)
+            COMMAND ${hide_asio_command} $<TARGET_FILE:${library}>)
     endif()
 endfunction()
 
@@ -101,8 +85,7 @@ function(taskwire_hide_installed_asio library)
     if(NOT hide_asio)
         return()
     endif()
-    taskwire_hide_asio_command(command ${library})
-    install(CODE "set(hide_asio [[${command}]])
+    install(CODE "set(hide_asio [[${hide_asio_command}]])
         set(archive [[${CMAKE_INSTALL_LIBDIR}/$<TARGET_FILE_NAME:${library}>]])"
         CODE [[cmake_path(ABSOLUTE_PATH archive BASE_DIRECTORY "${CMAKE_INSTALL_PREFIX}/")
         execute_process(COMMAND ${hide_asio} "$ENV{DESTDIR}${archive}" COMMAND_ERROR_IS_FATAL ANY)]]

@@ -17,11 +17,6 @@
 #include <asio/use_future.hpp>
 #include <asio/version.hpp>
 
-// Only hand-written build files define these: see detail/async/public_asio.cpp.
-#if defined(TASKWIRE_INSTALLED) && defined(ASIO_SEPARATE_COMPILATION) && defined(__ELF__)
-#include <taskwire/detail/async/asio_linkage.hpp>
-#endif
-
 // Without this macro Asio's choice of allocation functions depends on the headers before it: one
 // source could free with one function what another allocated with the other.
 #if !defined(ASIO_DISABLE_STD_ALIGNED_ALLOC) && !defined(BOOST_ASIO_DISABLE_STD_ALIGNED_ALLOC)

@@ -26,11 +26,13 @@ endfunction()
 
 add_servers(same ${TASKWIRE_ASIO_INCLUDE_DIR} blocking shared_context test_broker shared_test_broker)
 
-# Hand-written build files for 0.3.0 have these flags, and take Asio's functions from the archive.
-add_executable(separate server.cpp shared_context.cpp)
-target_compile_definitions(separate PRIVATE ASIO_SEPARATE_COMPILATION ASIO_NO_DEPRECATED
-    TASKWIRE_INSTALLED)
-target_link_libraries(separate PRIVATE taskwire::client)
+# A program that compiles its Asio separately, and links it after taskwire.
+file(CONFIGURE OUTPUT compiled_asio.cpp CONTENT "#include <utility>\n#include <asio/impl/src.hpp>\n")
+add_library(compiled_asio STATIC ${CMAKE_CURRENT_BINARY_DIR}/compiled_asio.cpp)
+target_compile_definitions(compiled_asio PUBLIC ASIO_SEPARATE_COMPILATION)
+target_include_directories(compiled_asio SYSTEM PUBLIC ${TASKWIRE_ASIO_INCLUDE_DIR})
+add_executable(separate server.cpp)
+target_link_libraries(separate PRIVATE blocking taskwire::client compiled_asio)
 add_custom_command(TARGET own_asio POST_BUILD COMMAND separate)
 
 # Without a real other version, a copy with another layout of its core classes stands in.
