@@ -98,19 +98,6 @@ TEST_CASE("an input buffer holds what was not consumed and grows only when full"
     CHECK(buffer.unread().empty());
 }
 
-TEST_CASE("a copy of an input buffer has the unread bytes for itself") {
-    input_buffer buffer{8};
-    put(buffer, "0123456789");
-    buffer.consume(4);
-    input_buffer copy = buffer;
-    CHECK(copy.prepare().size() == 10);
-    put(copy, "ab");
-    CHECK(buffer.unread() == "456789");
-    buffer = copy;
-    copy.clear();
-    CHECK(buffer.unread() == "456789ab");
-}
-
 #ifdef __linux__
 TEST_CASE("an input buffer touches no page before a read does") {
     input_buffer buffer{std::size_t{64} << 20U}; // above every M_MMAP_THRESHOLD of mallopt(3)

@@ -3,10 +3,9 @@
 using namespace taskwire;
 using namespace taskwire::test;
 using namespace std::chrono_literals;
-using proto::publish_options;
 
 TEST_CASE("after a loss what was sent is unknown, what waits goes out on the next channel") {
-    publish_options options;
+    publisher_options options;
     options.unconfirmed_count_max = 2;
     publishing with{options};
     for (const char* each : {"1", "2", "3"})
@@ -124,7 +123,7 @@ TEST_CASE("what the broker blames by name is refused, the others go on") {
 }
 
 TEST_CASE("a message above the size limit is in flight alone, so no other is sent twice") {
-    for (auto options : {publish_options{}, again()}) {
+    for (auto options : {publisher_options{}, again()}) {
         options.waiting_count_max = 0; // the window has room for all four
         publishing with{options};
         with.publish("before");
@@ -242,7 +241,7 @@ TEST_CASE("a message goes out a few times more on connections that answer none, 
 }
 
 TEST_CASE("time goes on without a connection, but not for what is to be published again") {
-    publish_options options;
+    publisher_options options;
     options.confirm_timeout = 10s;
     SUBCASE("report") {
         publishing with{options};
@@ -252,7 +251,7 @@ TEST_CASE("time goes on without a connection, but not for what is to be publishe
         CHECK(with.window.deadline() == start + 10s);
     }
     SUBCASE("publish_again: it is never set back either") {
-        options.on_loss = proto::on_loss::publish_again;
+        options.on_loss = on_loss::publish_again;
         publishing with{options};
         with.publish("1");
         for (int losses = 0; losses < 3; ++losses) {

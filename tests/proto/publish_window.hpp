@@ -15,7 +15,7 @@ inline constexpr time_point start{std::chrono::hours{1}};
 
 /// A window with an owner that sends the messages it allows, on one channel after another.
 struct publishing {
-    explicit publishing(const proto::publish_options& options = {}) : window(options) { open(); }
+    explicit publishing(const publisher_options& options = {}) : window(options) { open(); }
 
     void open() {
         sequence = 0;
@@ -85,9 +85,9 @@ struct publishing {
 
 using words = std::vector<std::string>;
 
-inline proto::publish_options again() {
-    proto::publish_options options;
-    options.on_loss = proto::on_loss::publish_again;
+inline publisher_options again() {
+    publisher_options options;
+    options.on_loss = on_loss::publish_again;
     return options;
 }
 

@@ -5,10 +5,9 @@
 using namespace taskwire;
 using namespace taskwire::test;
 using namespace std::chrono_literals;
-using proto::publish_options;
 
 TEST_CASE("below the window a message goes out at once, above it waits, order is kept") {
-    publish_options options;
+    publisher_options options;
     options.unconfirmed_count_max = 2;
     options.waiting_count_max = 2;
     publishing with{options};
@@ -28,7 +27,7 @@ TEST_CASE("below the window a message goes out at once, above it waits, order is
 }
 
 TEST_CASE("the window counts bytes, those of the next message too; a large one goes alone") {
-    publish_options options;
+    publisher_options options;
     options.unconfirmed_bytes_max = 100;
     options.waiting_bytes_max = 50;
     publishing with{options};
@@ -112,7 +111,7 @@ TEST_CASE("what is cancelled once sent takes room until it is settled, and is no
 }
 
 TEST_CASE("what is not confirmed in time is unknown, what was not sent in time is refused") {
-    publish_options options;
+    publisher_options options;
     options.unconfirmed_count_max = 1;
     options.confirm_timeout = 10s;
     publishing with{options};
@@ -153,7 +152,7 @@ TEST_CASE("after the end a loss sends nothing again, and each message has its ou
 }
 
 TEST_CASE("messages allocate nothing once the window is warm") {
-    publish_options options;
+    publisher_options options;
     options.unconfirmed_count_max = 8;
     publishing with{options};
     auto& window = with.window;

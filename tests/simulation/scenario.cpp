@@ -62,7 +62,7 @@ void draw_window(scenario& s, dice roll) {
     w.waiting_count_max = roll.below(20);
     w.waiting_bytes_max = roll.chance(60) ? 1'000'000 : roll.between(1, 4 * s.body_size_max + 1);
     w.confirm_timeout = std::chrono::milliseconds{roll.between(4'000, 60'000)};
-    w.on_loss = roll.chance(60) ? proto::on_loss::publish_again : proto::on_loss::report;
+    w.on_loss = roll.chance(60) ? on_loss::publish_again : on_loss::report;
     w.republish_max = static_cast<std::uint32_t>(roll.below(5));
     s.cancel = roll.chance(60) ? 0 : static_cast<unsigned>(roll.between(1, 30));
     s.immediate = roll.chance(80) ? 0 : static_cast<unsigned>(roll.between(1, 30));

@@ -70,7 +70,7 @@ struct scenario {
     std::uint32_t task_count = 1;
     std::uint32_t body_size_max = 0;
     bool one_connection = true; ///< of producer and workers
-    proto::publish_options publishing;
+    publisher_options publishing;
     duration publish_pause{};
     unsigned cancel = 0;    ///< percent, as all of these
     unsigned immediate = 0; ///< publishes with the flag that brokers refuse

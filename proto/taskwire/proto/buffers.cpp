@@ -19,11 +19,6 @@ bool lies_in(std::string_view whole, std::string_view piece) {
 }
 } // namespace
 
-input_buffer::input_buffer(const input_buffer& other) : initial_size_(other.initial_size_) {
-    bytes_.reserve(other.bytes_.capacity());
-    bytes_.append(other.unread());
-}
-
 std::span<char> input_buffer::prepare() {
     const auto kept = unread();
     if (begin_ != 0 && !kept.empty())

@@ -21,10 +21,6 @@ namespace taskwire::proto {
 class input_buffer {
   public:
     explicit input_buffer(std::size_t initial_size) : initial_size_(initial_size) {}
-    input_buffer(const input_buffer& other);
-    input_buffer(input_buffer&&) = default;
-    input_buffer& operator=(const input_buffer& other) { return *this = input_buffer{other}; }
-    input_buffer& operator=(input_buffer&&) = default;
 
     /// The place for the next read; never empty.
     std::span<char> prepare();
