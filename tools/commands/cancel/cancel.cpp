@@ -131,7 +131,7 @@ class canceller {
         for (const worker_report& each : state.workers) {
             if (options_.reader.failed_queue.empty() && !each.failed_queue.empty())
                 failed_queue_ = each.failed_queue;
-            do_workers_reply_ = do_workers_reply_ || each.replies == true;
+            do_workers_reply_ = do_workers_reply_ || each.replies;
         }
         has_failed_queue_ = state.failed_queues.contains(failed_queue_);
         other_consumer_count_ = state.other_consumers().value_or(0);

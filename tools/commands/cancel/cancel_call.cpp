@@ -170,8 +170,8 @@ asio::awaitable<void> cancel_call::find_listeners(stats::roll_call& call) {
 void cancel_call::add_answer(const worker_report& answer) {
     const std::string name = fmt::format("{}:{}", answer.host, answer.pid);
     if (!answer.cancel || !answer.cancel->refusal.empty()) {
-        refusals_[name] = answer.cancel ? answer.cancel->refusal
-                                        : fmt::format("version {} cannot cancel", answer.version);
+        refusals_[name] =
+            answer.cancel ? answer.cancel->refusal : "it did not understand the request";
         workers_.erase(answer.id);
         return;
     }

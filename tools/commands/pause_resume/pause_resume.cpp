@@ -26,7 +26,7 @@ command_help pause_help() {
                          {"taskwire resume mails", "end the pause"}},
             .description = {"The pause is stored on the broker, so it also applies to workers that "
                             "start later, and survives a broker restart. Producers can still "
-                            "publish. Older workers and other clients ignore a pause, and this "
+                            "publish. Other clients ignore a pause, and this "
                             "command warns if there are any.",
                             "The broker's policies keep applying. message-ttl still expires tasks, "
                             "and expires can delete a paused queue, because it has no consumers."},
@@ -77,7 +77,7 @@ void report_change(reporter& log, const stats::queue_status& after, bool pauses)
                                 count_of(silent, "worker")));
     if (const std::uint64_t others = after.other_consumers().value_or(0); pauses && others > 0)
         log.warning(
-            fmt::format("{} of '{}' did not answer. Older workers and other clients ignore "
+            fmt::format("{} of '{}' did not answer. Other clients ignore "
                         "the pause; workers without the roll call pause within 5s, unless "
                         "--pause-check says otherwise. The consumers of a dead node count too",
                         count_of(others, "consumer"), after.queue));

@@ -8,7 +8,7 @@ namespace taskwire::tools::producer {
 namespace {
 
 std::string likely_cause(const stats::queue_status& queue) {
-    if (std::ranges::any_of(queue.workers, [](const auto& each) { return each.replies == false; }))
+    if (!std::ranges::all_of(queue.workers, &worker_report::replies))
         return "a worker without --reply may have run them, or they were moved or purged";
     return std::string("the workers may lack --reply, or the tasks were moved or purged") +
            (queue.is_complete() ? "" : ", or wait for an unusual retry delay");

@@ -198,12 +198,11 @@ void silence_watch::explain_silence(const stats::queue_status& queue) {
     if (const std::string cause = stats::why_stalled(queue); !cause.empty())
         log_.warning_once(cause + (queue.is_paused == true ? "" : " with --reply"));
     for (const worker_report& each : queue.workers)
-        if (each.replies == false)
+        if (!each.replies)
             log_.warning_once("--reply",
                               fmt::format("worker {}:{} lacks --reply, so its tasks give no result",
                                           each.host, each.pid));
-    const auto replies = [](const worker_report& each) { return each.replies == true; };
-    if (queue.waiting > 0U && std::ranges::none_of(queue.workers, replies))
+    if (queue.waiting > 0U && std::ranges::none_of(queue.workers, &worker_report::replies))
         log_.warning_once("--reply",
                           fmt::format("waiting for the retries and delayed tasks of '{}'; if they "
                                       "are not from this run, the workers may lack --reply",

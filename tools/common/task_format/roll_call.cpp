@@ -197,7 +197,7 @@ nlohmann::ordered_json to_json(const worker_report& report) {
         {"queue_unavailable", report.is_queue_unavailable},
         {"oldest_tasks", std::move(tasks)},
         {"retry_delays_ms", std::move(delays)},
-        {"replies", report.replies ? object(*report.replies) : object()},
+        {"replies", report.replies},
         {"unanswered", report.unanswered},
         {"failed_queue", report.failed_queue},
         {"lease_queues", report.lease_queues}};
@@ -226,11 +226,10 @@ std::optional<worker_report> parse_report(std::string_view answer) {
                          .is_paused = member_of(all, "paused") == true,
                          .is_queue_unavailable = member_of(all, "queue_unavailable") == true,
                          .failed_queue = text("failed_queue"),
-                         .waiting_for = text("waiting_for")};
+                         .waiting_for = text("waiting_for"),
+                         .replies = member_of(all, "replies") == true};
     if (result.id.empty())
         return std::nullopt;
-    if (const nlohmann::json& replies = member_of(all, "replies"); replies.is_boolean())
-        result.replies = replies.get<bool>();
     for (const auto& each : member_of(all, "unanswered").items())
         if (each.value().is_number() && result.unanswered.size() < worker_report::task_count_max)
             result.unanswered[reply_queue_key(each.key())] = bounded_number(each.value());

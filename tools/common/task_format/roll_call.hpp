@@ -15,16 +15,14 @@
 #include <vector>
 
 /// The roll call: the questions that `status` sends to the workers of a queue, and their answers.
-/// Tools of different releases exchange these messages, so fields may be added but never changed.
 /// docs/task-format.md describes the exchange.
 namespace taskwire::tools {
 
 /// All workers of `queue` consume from its roll-call queue, which distributes the questions
 /// round-robin.
 std::string roll_call_queue_of(const std::string& queue);
-/// The standby queue replaces the roll-call queue while the roll-call queue's node is down. The
-/// name is chosen for compatibility: permissions that were set up for earlier releases cover it,
-/// and those releases do not mistake it for a reply queue or a lease queue.
+/// The standby queue replaces the roll-call queue while the roll-call queue's node is down. Its
+/// name is one that the permissions for reply queues cover.
 std::string standby_queue_of(const std::string& queue);
 /// `name` is that of a roll-call queue or a standby queue. *Errors*: throws queue_name_error.
 planned_queue plan_roll_call_queue(std::string name);
@@ -64,8 +62,7 @@ struct cancel_request {
 };
 
 std::string make_cancel_question(const cancel_request& request);
-/// Returns nothing if the question has no cancel request, or has a request that this release does
-/// not fully understand.
+/// Returns nothing if the question has no cancel request, or one that is not valid.
 std::optional<cancel_request> cancel_in_question(std::string_view question);
 
 struct found_task {
@@ -116,7 +113,7 @@ struct worker_report {
     std::vector<std::string> lease_queues = {};
     /// The option, such as --shared-rate, whose shared limit the worker is waiting for, or "".
     std::string waiting_for = {};
-    std::optional<bool> replies = {}; // whether the worker has --reply; empty for older workers
+    bool replies = false; // whether the worker has --reply
     /// For a worker without --reply: how many tasks it has received for each recent
     /// reply_queue_key().
     std::map<std::string, std::uint64_t> unanswered = {};

@@ -100,8 +100,8 @@ std::vector<std::string> remarks_on(const queue_status& status) {
     if (const std::uint64_t silent = status.silent_workers.value_or(0); silent > 0)
         add(fmt::format("{} did not answer in time", count_of(silent, "worker")));
     if (const std::uint64_t others = status.other_consumers().value_or(0); others > 0)
-        add(fmt::format("no answer accounts for {}, such as older workers, other clients or those "
-                        "of a dead node",
+        add(fmt::format("no answer accounts for {}, such as other clients or those of a dead "
+                        "node",
                         count_of(others, "consumer")));
     for (const std::string& each : status.notes)
         add(each);
