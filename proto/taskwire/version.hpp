@@ -1,6 +1,6 @@
 #pragma once
 
-/// The version of these headers, for `#if`. Test for it with `__has_include`: 0.4.0 lacks it.
+/// The version of these headers, for `#if`.
 // NOLINTBEGIN(cppcoreguidelines-macro-usage, modernize-macro-to-enum)
 /// The major version.
 #define TASKWIRE_VERSION_MAJOR 0

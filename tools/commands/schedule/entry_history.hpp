@@ -16,8 +16,7 @@ inline constexpr std::chrono::minutes clock_skew_max{1};
 /// which only some schedulers have the name.
 ///
 /// Other facts, such as the removal of the entry, are stored as notes: empty ranges under the
-/// entry's key plus a suffix. A scheduler of release 0.3.0 mistakes notes for another scheduler's
-/// entries, and therefore preserves them.
+/// entry's key plus a suffix. Stored histories have that form.
 /// *Lifetimes*: the arguments are borrowed.
 class entry_history {
   public:

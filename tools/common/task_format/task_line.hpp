@@ -11,8 +11,7 @@
 namespace taskwire::tools {
 
 /// If the member NAME cannot hold a property exactly, "delivery" has the original bytes under NAME
-/// with this suffix. They are inside "delivery" because a producer of 0.2.0 ignores that member,
-/// but refuses a line with an unknown one.
+/// with this suffix. Stored export files have them there.
 inline constexpr std::string_view original_suffix = "_base64";
 
 /// Appends one object, without a newline and without control characters. The body stays byte for

@@ -3,7 +3,7 @@
 #include <string_view>
 
 /// The names of the headers of a stored task; tools/docs/task-format.md describes their values.
-/// Workers of different releases share queues, so these names never change.
+/// Stored tasks have these headers, so the names never change.
 namespace taskwire::detail::task_format {
 
 /// The prefix of the headers that hold a task's state.
@@ -27,8 +27,8 @@ inline constexpr std::string_view trace_state_header = "tracestate";
 
 // Set by `schedule`.
 
-/// The time of the run, as in 2027-03-28T01:00:00Z. It lacks the prefix, so that workers of every
-/// release pass it to their commands like a user's header.
+/// The time of the run, as in 2027-03-28T01:00:00Z. It lacks the prefix, so that workers pass it
+/// to their commands like a user's header.
 inline constexpr std::string_view scheduled_at_header = "scheduled-at";
 
 // Set on a delayed task.

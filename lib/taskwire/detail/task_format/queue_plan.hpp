@@ -27,7 +27,7 @@ class planned_queue {
 
     const std::string& name() const { return name_; }
     const table& arguments() const { return arguments_; }
-    /// The declaration of earlier releases, if it differs. Such a queue is used unchanged.
+    /// Other arguments that a stored queue may have. Such a queue is used unchanged.
     std::optional<planned_queue> former() const {
         return former_ ? std::optional{planned_queue(name_, *former_)} : std::nullopt;
     }
@@ -54,7 +54,7 @@ std::size_t work_queue_name_size_max();
 /// `mails` -> `mails.failed`
 std::string failed_queue_of(const std::string& queue);
 /// `mails`, 10 s -> `mails.retry.10000`, or `mails.retry.high.10000`. The time comes last, because
-/// workers of every release read it from there.
+/// it is read back from the names of stored queues.
 std::string retry_queue_name(const std::string& queue, std::chrono::milliseconds time,
                              retry_priority priority = retry_priority::normal);
 

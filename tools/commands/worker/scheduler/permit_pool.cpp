@@ -11,7 +11,7 @@ namespace taskwire::tools::scheduling {
 namespace {
 
 /// The most permits into which a rate is divided. All workers that share a limit must use the same
-/// value, whatever their release.
+/// value.
 constexpr std::uint64_t rate_permits_max = 32;
 /// The most permits that one worker holds. A cap is needed because the permits of a burst pile up
 /// while the broker accepts no records of starts; see permit_limit::records_starts().

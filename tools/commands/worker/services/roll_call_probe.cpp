@@ -13,7 +13,7 @@ namespace {
 /// request that it refuses.
 constexpr std::chrono::seconds probe_interval{1};
 /// The time between probes while only the roll call reveals this worker's tasks. Once the roll-call
-/// queue is back, `taskwire wait` of any release exits after half a second without a worker or a
+/// queue is back, `taskwire wait` exits after half a second without a worker or a
 /// consumer, so the worker must be listening again before then.
 constexpr std::chrono::milliseconds urgent_probe_interval{200};
 
