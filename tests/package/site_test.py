@@ -10,6 +10,10 @@ import urllib.parse
 from harness.paths import BUILD, SOURCE
 from package_support import run
 
+PROTO_MANUAL = (SOURCE / "proto/README.md").read_text(encoding="utf-8")
+PUBLIC_MACHINES = [header for header in SOURCE.glob("proto/taskwire/proto/*.hpp")
+                   if re.search(f"[`/]{header.name}`", PROTO_MANUAL)]
+
 
 class Page(html.parser.HTMLParser):
     def __init__(self, file):
@@ -88,8 +92,13 @@ class Site(unittest.TestCase):
         self.assertEqual([file.name for file, page in self.pages.items() if file.parent.name == "api"
                           and re.search(r"detail::|(::|-)detail\b", file.name + page.source)], [])
 
+    def test_of_the_machines_the_reference_has_only_those_that_the_manual_names(self):
+        listed = {name for file, page in self.pages.items() if file.parent.name == "api"
+                  for name in re.findall(r"taskwire/proto/(\w+\.hpp)", page.source)}
+        self.assertEqual(listed, {header.name for header in PUBLIC_MACHINES})
+
     def test_every_public_class_and_function_is_on_a_page(self):
-        headers = [*SOURCE.glob("lib/taskwire/*.hpp"), *SOURCE.glob("proto/taskwire/**/*.hpp")]
+        headers = [*SOURCE.glob("lib/taskwire/*.hpp"), *SOURCE.glob("proto/taskwire/*.hpp"), *PUBLIC_MACHINES]
         names = {name for header in headers for name in public_names(header)}
         self.assertLessEqual({("taskwire", "client"), ("taskwire::blocking::publisher", "publish")}, names)
         names.add(("taskwire::consumer", "ack"))  # inherited from a class in `detail`
