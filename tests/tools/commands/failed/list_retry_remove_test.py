@@ -192,7 +192,7 @@ class Looking(FailedCase):
         self.until_count(count, self.failed)
 
     def test_a_full_queue_that_drops_the_oldest_keeps_them(self):
-        """A failed queue of format 1, under a policy with a length limit."""
+        """A failed queue without `x-overflow`, under a policy with a length limit."""
         self.declare_failed(**{"x-max-length": 3})
         self.publish_failed(3)
         for _ in range(3):
