@@ -1,7 +1,7 @@
 #pragma once
 
-#include <commands/worker/options/options.hpp>
 #include <commands/worker/scheduler/scheduler.hpp>
+#include <commands/worker/worker_options.hpp>
 #include <queues/broker/connection_pool.hpp>
 #include <queues/broker/side_channel.hpp>
 

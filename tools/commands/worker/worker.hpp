@@ -1,7 +1,6 @@
 #pragma once
 
 #include <commands/worker/driver.hpp>
-#include <commands/worker/options/options.hpp>
 #include <commands/worker/report/monitor.hpp>
 #include <commands/worker/scheduler/lifecycle.hpp>
 #include <commands/worker/services/empty_check.hpp>
@@ -10,6 +9,7 @@
 #include <commands/worker/services/roll_calls.hpp>
 #include <commands/worker/services/shared_limit.hpp>
 #include <commands/worker/stop_watchdog.hpp>
+#include <commands/worker/worker_options.hpp>
 #include <common/console/reporter.hpp>
 #include <common/io/alarm_clock.hpp>
 #include <common/io/end_signals.hpp>

@@ -1,8 +1,8 @@
 #pragma once
 
 #include <commands/worker/connections.hpp>
-#include <commands/worker/options/options.hpp>
 #include <commands/worker/work_queue.hpp>
+#include <commands/worker/worker_options.hpp>
 #include <common/console/reporter.hpp>
 #include <queues/broker/advice.hpp>
 #include <queues/broker/queue_traits.hpp>

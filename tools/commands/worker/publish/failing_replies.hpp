@@ -1,5 +1,7 @@
 #pragma once
 
+#include <commands/worker/worker_options.hpp>
+
 #include <chrono>
 #include <cstdint>
 #include <map>
@@ -7,12 +9,6 @@
 #include <string>
 
 namespace taskwire::tools::worker {
-
-struct reply_timeouts {
-    std::chrono::milliseconds full = std::chrono::minutes{1};
-    /// The default is longer than the reboot of a node takes.
-    std::chrono::milliseconds unavailable = std::chrono::minutes{5};
-};
 
 /// What happens to a reply that its queue has refused.
 enum class refused_reply : std::uint8_t {

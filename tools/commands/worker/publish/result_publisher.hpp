@@ -1,9 +1,9 @@
 #pragma once
 
 #include <commands/worker/connections.hpp>
-#include <commands/worker/options/options.hpp>
 #include <commands/worker/publish/failing_replies.hpp>
 #include <commands/worker/scheduler/outbox.hpp>
+#include <commands/worker/worker_options.hpp>
 #include <common/console/reporter.hpp>
 #include <common/io/async_mutex.hpp>
 #include <queues/broker/advice.hpp>

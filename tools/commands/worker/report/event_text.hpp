@@ -1,9 +1,9 @@
 #pragma once
 
-#include <commands/worker/options/options.hpp>
 #include <commands/worker/scheduler/actions.hpp>
 #include <commands/worker/scheduler/lifecycle.hpp>
 #include <commands/worker/scheduler/task_event.hpp>
+#include <commands/worker/worker_options.hpp>
 
 #include <chrono>
 #include <string>

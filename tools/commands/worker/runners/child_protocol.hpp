@@ -1,8 +1,8 @@
 #pragma once
 
-#include <commands/worker/options/options.hpp>
 #include <commands/worker/scheduler/child_supervisor.hpp>
 #include <commands/worker/scheduler/run_result.hpp>
+#include <commands/worker/worker_options.hpp>
 #include <common/process/answer_scanner.hpp>
 #include <common/process/child.hpp>
 #include <common/process/session_probe.hpp>

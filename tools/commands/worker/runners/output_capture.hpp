@@ -1,7 +1,7 @@
 #pragma once
 
-#include <commands/worker/options/options.hpp>
 #include <commands/worker/scheduler/run_result.hpp>
+#include <commands/worker/worker_options.hpp>
 
 #include <taskwire/message.hpp>
 

@@ -1,14 +1,13 @@
 #pragma once
 
+#include <commands/worker/worker_options.hpp>
+
 #include <cstddef>
 #include <string>
 #include <string_view>
 #include <utility>
 
 namespace taskwire::tools::worker {
-
-/// The value of --output.
-enum class output_mode { automatic, raw, tag, group, discard };
 
 /// What stands before the lines of a task: the end of its id, where ids differ most. The colour is
 /// the slot's, so that neighbours differ.

@@ -1,8 +1,8 @@
 #pragma once
 
 #include <commands/worker/intake/in_flight.hpp>
-#include <commands/worker/options/options.hpp>
 #include <commands/worker/scheduler/task_event.hpp>
+#include <commands/worker/worker_options.hpp>
 
 #include <cstddef>
 #include <cstdint>

@@ -1,10 +1,10 @@
 #pragma once
 
 #include <commands/worker/intake/in_flight.hpp>
-#include <commands/worker/options/options.hpp>
 #include <commands/worker/scheduler/run_result.hpp>
 #include <commands/worker/scheduler/task_event.hpp>
 #include <commands/worker/stop_watchdog.hpp>
+#include <commands/worker/worker_options.hpp>
 #include <common/console/reporter.hpp>
 #include <common/io/output.hpp>
 
