@@ -146,28 +146,27 @@ taskwire_add_folder(commands/worker/scheduler
         task_history.cpp
     USES taskwire_tools_task_format)
 taskwire_add_folder(commands/worker
-    SOURCES connections.cpp driver.cpp driver_actions.cpp run.cpp stop_watchdog.cpp task.cpp
-        worker.cpp worker_events.cpp
+    SOURCES connections.cpp driver.cpp driver_actions.cpp queue_counter.cpp run.cpp
+        stop_watchdog.cpp task.cpp worker.cpp worker_events.cpp
         intake/ack_receipts.cpp intake/ack_sender.cpp intake/cancellations.cpp intake/fetcher.cpp
         intake/in_flight.cpp intake/queue_consumer.cpp intake/queue_setup.cpp
         options/child_options.cpp options/command_check.cpp options/command_warnings.cpp
         options/help_text.cpp options/option_table.cpp options/options.cpp
         options/result_options.cpp options/scheduling_options.cpp options/shell_syntax.cpp
         publish/copy_publisher.cpp publish/failing_replies.cpp publish/lease_client.cpp
-        publish/result_publisher.cpp
-        report/event_json.cpp report/event_text.cpp report/metrics.cpp report/monitor.cpp
-        report/statistics.cpp report/stderr_log.cpp
+        publish/result_publisher.cpp publish/retry_monitor.cpp
+        report/event_json.cpp report/event_text.cpp report/metrics.cpp report/statistics.cpp
+        report/stderr_log.cpp
         runners/body_writer.cpp runners/child_protocol.cpp runners/child_slot.cpp
         runners/command_output.cpp runners/command_run.cpp runners/metadata.cpp
         runners/output_capture.cpp runners/output_shape.cpp runners/process_runner.cpp
         runners/run_label.cpp runners/stay_open_runner.cpp runners/substitution.cpp
         runners/task_environment.cpp runners/task_fields.cpp runners/task_output.cpp
         runners/verdict.cpp
-        services/dead_node_check.cpp services/empty_check.cpp services/pause_watch.cpp
-        services/permit_client.cpp services/queue_counter.cpp services/queue_health.cpp
-        services/queue_sampler.cpp services/queue_supervisor.cpp services/retry_monitor.cpp
-        services/roll_call_probe.cpp services/roll_call_responder.cpp services/roll_calls.cpp
-        services/shared_limit.cpp
+        services/dead_node_check.cpp services/empty_check.cpp services/monitor.cpp
+        services/pause_watch.cpp services/permit_client.cpp services/queue_health.cpp
+        services/queue_sampler.cpp services/queue_supervisor.cpp services/roll_call_probe.cpp
+        services/roll_call_responder.cpp services/roll_calls.cpp services/shared_limit.cpp
     USES taskwire_tools_stats taskwire_tools_scheduler taskwire_tools_health taskwire_tools_input
         taskwire_tools_process nlohmann_json::nlohmann_json)
 

@@ -3,7 +3,7 @@
 #include <commands/worker/publish/copy_publisher.hpp>
 #include <commands/worker/publish/lease_client.hpp>
 #include <commands/worker/publish/result_publisher.hpp>
-#include <commands/worker/services/retry_monitor.hpp>
+#include <commands/worker/publish/retry_monitor.hpp>
 #include <commands/worker/worker_options.hpp>
 #include <common/task_format/format.hpp>
 #include <common/task_format/queue_traits.hpp>

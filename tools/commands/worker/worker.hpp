@@ -1,9 +1,9 @@
 #pragma once
 
 #include <commands/worker/driver.hpp>
-#include <commands/worker/report/monitor.hpp>
 #include <commands/worker/scheduler/lifecycle.hpp>
 #include <commands/worker/services/empty_check.hpp>
+#include <commands/worker/services/monitor.hpp>
 #include <commands/worker/services/pause_watch.hpp>
 #include <commands/worker/services/queue_supervisor.hpp>
 #include <commands/worker/services/roll_calls.hpp>

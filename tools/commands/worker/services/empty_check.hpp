@@ -1,7 +1,7 @@
 #pragma once
 
+#include <commands/worker/service.hpp>
 #include <commands/worker/services/dead_node_check.hpp>
-#include <commands/worker/services/service.hpp>
 #include <commands/worker/services/service_context.hpp>
 #include <queues/stats/hidden_tasks.hpp>
 

@@ -1,7 +1,7 @@
 #pragma once
 
+#include <commands/worker/service.hpp>
 #include <commands/worker/services/queue_supervisor.hpp>
-#include <commands/worker/services/service.hpp>
 #include <commands/worker/services/service_context.hpp>
 
 #include <chrono>

@@ -1,8 +1,8 @@
 #pragma once
 
 #include <commands/worker/report/metrics.hpp>
+#include <commands/worker/service.hpp>
 #include <commands/worker/services/queue_health.hpp>
-#include <commands/worker/services/service.hpp>
 #include <commands/worker/services/service_context.hpp>
 
 #include <cstddef>

@@ -1,6 +1,6 @@
 #pragma once
 
-#include <commands/worker/services/service.hpp>
+#include <commands/worker/service.hpp>
 #include <commands/worker/services/service_context.hpp>
 
 #include <chrono>

@@ -1,9 +1,9 @@
 #pragma once
 
-#include <commands/worker/report/monitor.hpp>
+#include <commands/worker/service.hpp>
+#include <commands/worker/services/monitor.hpp>
 #include <commands/worker/services/pause_watch.hpp>
 #include <commands/worker/services/roll_call_probe.hpp>
-#include <commands/worker/services/service.hpp>
 #include <commands/worker/services/service_context.hpp>
 
 #include <cstddef>

@@ -2,7 +2,7 @@
 
 #include <commands/worker/connections.hpp>
 #include <commands/worker/driver.hpp>
-#include <commands/worker/services/queue_counter.hpp>
+#include <commands/worker/queue_counter.hpp>
 #include <common/console/reporter.hpp>
 #include <queues/broker/connection_watch.hpp>
 

@@ -2,8 +2,8 @@
 
 #include <commands/worker/scheduler/permit_check.hpp>
 #include <commands/worker/scheduler/permit_pool.hpp>
+#include <commands/worker/service.hpp>
 #include <commands/worker/services/permit_client.hpp>
-#include <commands/worker/services/service.hpp>
 #include <commands/worker/services/service_context.hpp>
 
 #include <functional>

@@ -1,4 +1,4 @@
-#include <commands/worker/services/retry_monitor.hpp>
+#include <commands/worker/publish/retry_monitor.hpp>
 
 #include <queues/broker/advice.hpp>
 #include <queues/broker/related_queues.hpp>

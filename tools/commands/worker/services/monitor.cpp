@@ -1,4 +1,4 @@
-#include <commands/worker/report/monitor.hpp>
+#include <commands/worker/services/monitor.hpp>
 
 #include <commands/worker/report/event_json.hpp>
 #include <commands/worker/report/stderr_log.hpp>

@@ -1,4 +1,4 @@
-#include <commands/worker/services/queue_counter.hpp>
+#include <commands/worker/queue_counter.hpp>
 
 #include <queues/broker/advice.hpp>
 #include <queues/broker/queue_stats.hpp>

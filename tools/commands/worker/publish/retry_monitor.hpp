@@ -1,7 +1,7 @@
 #pragma once
 
-#include <commands/worker/services/queue_counter.hpp>
-#include <commands/worker/services/service.hpp>
+#include <commands/worker/queue_counter.hpp>
+#include <commands/worker/service.hpp>
 #include <common/console/reporter.hpp>
 #include <queues/broker/connection_watch.hpp>
 
