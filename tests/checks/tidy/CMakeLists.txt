@@ -4,7 +4,7 @@ taskwire_add_test(tidy-style extra COMMAND ${python} ${here}/style_test.py ${PRO
 taskwire_add_test(tidy-names extra COMMAND ${python} ${here}/names_test.py)
 taskwire_add_test(tidy-layers extra COMMAND ${python} ${here}/layers_test.py)
 taskwire_add_test(tidy-scripts extra COMMAND ${here}/scripts_test.sh ${PROJECT_SOURCE_DIR})
-if(TASKWIRE_BUILD_TOOLS AND CMAKE_UNITY_BUILD) # any other build checks this as it compiles
+if(TASKWIRE_BUILD_TOOLS)
     taskwire_add_test(tidy-folders extra COMMAND ${python} ${here}/folders_test.py)
 endif()
 # Checks only recently changed files; README.md says how to check all.
