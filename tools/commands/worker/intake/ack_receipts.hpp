@@ -13,8 +13,9 @@ namespace taskwire::tools::worker {
 /// receipt, is the answer to a later request on the same channel. A channel that could lose
 /// acknowledgements by closing (see proto::pending_settlements) stays open until its next barrier:
 /// a cancel or a fetch, which makes the broker wait for the queue's commit. At the worker's exit,
-/// collect() asks for the receipts that are still due. The library's close is not enough here: it
-/// may end without proof, and does not say so.
+/// collect() asks for the receipts that are still due. The library's close is not enough here:
+/// beside another consumer only a basic.get proves the commit, and a close cannot hand back the
+/// task that this fetches.
 /// *Lifetimes*: it must outlive its coroutines; what it gets by reference is borrowed.
 /// *Thread safety*: none; everything on the strand.
 class ack_receipts {

@@ -10,7 +10,8 @@
 
 namespace taskwire::tools::worker {
 
-/// Sends the scheduler's acknowledgements and requeues, with as few frames as possible.
+/// Sends the scheduler's acknowledgements and requeues, with as few frames as possible. The library
+/// would merge only the deliveries of one consumer, and ack_receipts could not count the frames.
 /// *Lifetimes*: it must outlive the run of the event loop; what it gets by reference is borrowed.
 /// *Thread safety*: none; everything on the strand.
 class ack_sender {
