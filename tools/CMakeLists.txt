@@ -14,6 +14,11 @@ endif()
 add_library(taskwire_http_parser INTERFACE)
 target_include_directories(taskwire_http_parser SYSTEM INTERFACE ${TASKWIRE_HTTP_PARSER_INCLUDE_DIR})
 target_link_libraries(taskwire_http_parser INTERFACE ${TASKWIRE_HTTP_PARSER_LIBRARY})
+find_path(TASKWIRE_UTFCPP_INCLUDE_DIR utf8cpp/utf8.h DOC "Folder that contains utfcpp's folder utf8cpp")
+if(NOT TASKWIRE_UTFCPP_INCLUDE_DIR)
+    message(FATAL_ERROR "The program taskwire needs utfcpp. Install it (Debian: libutfcpp-dev), "
+        "or build only the library with -DTASKWIRE_BUILD_TOOLS=OFF.")
+endif()
 
 # By default only fmt's headers are used, because the name of its library changes with each release
 # of a distribution.
@@ -54,7 +59,8 @@ foreach(source IN LISTS all_sources)
     endif()
 endforeach()
 target_include_directories(taskwire_tools_unity PUBLIC .)
-target_include_directories(taskwire_tools_unity SYSTEM PRIVATE ${TASKWIRE_CLI11_INCLUDE_DIR})
+target_include_directories(taskwire_tools_unity SYSTEM PRIVATE
+    ${TASKWIRE_CLI11_INCLUDE_DIR} ${TASKWIRE_UTFCPP_INCLUDE_DIR})
 target_compile_definitions(taskwire_tools_unity PRIVATE TASKWIRE_VERSION="${PROJECT_VERSION}")
 target_link_libraries(taskwire_tools_unity PUBLIC
     taskwire::client taskwire_build taskwire_fmt taskwire_http_parser nlohmann_json::nlohmann_json)

@@ -25,6 +25,7 @@ taskwire_add_folder(common/units
 taskwire_add_folder(common/encoding
     SOURCES base64.cpp json_text.cpp table_json.cpp text.cpp text_decoder.cpp
     USES taskwire::client taskwire_fmt nlohmann_json::nlohmann_json OpenSSL::Crypto)
+target_include_directories(taskwire_tools_encoding SYSTEM PRIVATE ${TASKWIRE_UTFCPP_INCLUDE_DIR})
 taskwire_add_folder(common/task_format
     SOURCES message_copy.cpp roll_call.cpp task_copy.cpp task_line.cpp task_parser.cpp
         task_selection.cpp trace_context.cpp
@@ -45,7 +46,7 @@ taskwire_add_folder(common/console
     SOURCES duration_histogram.cpp full_screen.cpp journal.cpp log_histogram.cpp password_mask.cpp
         progress.cpp rate_meter.cpp redrawn_line.cpp repeat_filter.cpp reporter.cpp
         status_ticker.cpp stderr_buffer.cpp summary.cpp terminal.cpp text_table.cpp
-    USES taskwire_tools_io taskwire_tools_units)
+    USES taskwire_tools_encoding taskwire_tools_io taskwire_tools_units)
 taskwire_add_folder(common/cli
     SOURCES command_line.cpp config_file.cpp console.cpp foreign_options.cpp help.cpp hide_urls.cpp
         log_record.cpp mistakes.cpp nearest_name.cpp option.cpp option_sources.cpp option_value.cpp

@@ -35,7 +35,7 @@ packages_of() {
     case $1 in
     build)
         echo g++ cmake ninja-build libasio-dev libssl-dev libcli11-dev libfmt-dev \
-            libhttp-parser-dev nlohmann-json3-dev
+            libhttp-parser-dev libutfcpp-dev nlohmann-json3-dev
         ;;
     broker) echo rabbitmq-server ;;
     fast-tests) echo doctest-dev libpugixml-dev amqp-specs openssl mold tzdata python3 ;;

@@ -11,7 +11,7 @@ cmake --build "$build" --target static
 cmake --install "$build" --component tools --prefix "$stage/$name"
 cp "$build"/tools/static/taskwire "$stage/$name/bin"
 "$(dirname "$0")/licences.sh" "$stage/$name/share/doc/taskwire" libasio-dev libcli11-dev libfmt-dev \
-    libhttp-parser-dev nlohmann-json3-dev libssl-dev libc6 libstdc++6
+    libhttp-parser-dev libutfcpp-dev nlohmann-json3-dev libssl-dev libc6 libstdc++6
 if (($# > 3)); then
     cp -r "$4" "$stage/$name/share/doc/taskwire/html"
     "$(dirname "$0")/licences.sh" "$stage/$name/share/doc/taskwire" furo sphinx-common \

@@ -1,6 +1,7 @@
 #include <commands/failed/failed_task.hpp>
 
 #include <common/encoding/table_json.hpp>
+#include <common/encoding/text.hpp>
 #include <common/task_format/format.hpp>
 #include <common/task_format/message_copy.hpp>
 #include <common/task_format/task_line.hpp>
@@ -38,14 +39,7 @@ void add_properties(json& to, const spec::basic::properties& properties) {
 }
 
 std::string start_of(std::string_view body) {
-    constexpr std::size_t continuation_size_max = 3; // of a UTF-8 character
-    std::size_t size = std::min(body.size(), body_start_size_max);
-    const auto is_inside_character = [&] {
-        return size < body.size() && (static_cast<unsigned char>(body[size]) & 0xC0U) == 0x80U;
-    };
-    for (std::size_t i = 0; i < continuation_size_max && is_inside_character(); ++i)
-        --size;
-    std::string text(body.substr(0, size));
+    std::string text(shortened(body, body_start_size_max));
     std::ranges::replace_if(text, [](char c) { return c == '\n' || c == '\r' || c == '\t'; }, ' ');
     text.erase(text.find_last_not_of(' ') + 1);
     return printable(text);

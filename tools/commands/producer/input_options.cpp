@@ -3,7 +3,6 @@
 #include <commands/producer/delimiter.hpp>
 #include <common/cli/takes.hpp>
 #include <common/cli/usage_error.hpp>
-#include <common/encoding/json_text.hpp>
 #include <common/encoding/text.hpp>
 #include <common/input/csv_scanner.hpp>
 #include <common/units/size.hpp>

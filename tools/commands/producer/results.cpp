@@ -2,6 +2,7 @@
 
 #include <common/encoding/base64.hpp>
 #include <common/encoding/json_text.hpp>
+#include <common/encoding/text.hpp>
 
 #include <taskwire/printable.hpp>
 

@@ -1,5 +1,7 @@
 #include <common/console/text_table.hpp>
 
+#include <common/encoding/text.hpp>
+
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -27,13 +29,11 @@ std::size_t width_of(const std::string& text) {
 void cut_to_width(std::string& line, std::size_t width_max) {
     std::size_t width = 0;
     for (std::size_t i = 0; i < line.size();) {
-        std::size_t end = i + 1;
-        while (end < line.size() && (static_cast<unsigned char>(line[end]) & 0xC0U) == 0x80U)
-            ++end;
-        width += columns_of(std::string_view(line).substr(i, end - i));
+        const std::string_view character = first_character(std::string_view(line).substr(i));
+        width += columns_of(character);
         if (width > width_max)
             line.resize(i);
-        i = end;
+        i += character.size();
     }
 }
 

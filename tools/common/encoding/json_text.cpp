@@ -2,20 +2,9 @@
 
 #include <fmt/format.h>
 
-#include <algorithm>
-#include <optional>
-
 namespace taskwire::tools {
 
 namespace {
-
-std::optional<std::string> dump_if_utf8(std::string_view text) {
-    try {
-        return nlohmann::ordered_json(text).dump();
-    } catch (const nlohmann::ordered_json::type_error&) {
-        return std::nullopt;
-    }
-}
 
 /// nlohmann-json leaves U+007F to U+009F unescaped, but terminals act on them. It also writes \b
 /// and \f, where the tools' output has \u0008 and \u000c.
@@ -40,11 +29,6 @@ void append_with_escaped_controls(std::string& out, std::string_view dumped) {
 
 } // namespace
 
-bool is_utf8(std::string_view text) {
-    const auto is_ascii = [](char each) { return static_cast<unsigned char>(each) < 0x80; };
-    return std::ranges::all_of(text, is_ascii) || dump_if_utf8(text).has_value();
-}
-
 /// The text is "[json.exception.parse_error.101] parse error at …: … - CAUSE; last read: '…'".
 std::string explain_json_error(const nlohmann::json::exception& why) {
     std::string_view fault_text = why.what();
@@ -60,10 +44,12 @@ void append_json(std::string& out, const nlohmann::ordered_json& value) {
 }
 
 bool append_json_string(std::string& out, std::string_view text) {
-    const auto dumped = dump_if_utf8(text);
-    if (dumped)
-        append_with_escaped_controls(out, *dumped);
-    return dumped.has_value();
+    try {
+        append_with_escaped_controls(out, nlohmann::ordered_json(text).dump());
+        return true;
+    } catch (const nlohmann::ordered_json::type_error&) { // dump() validates as it writes
+        return false;
+    }
 }
 
 } // namespace taskwire::tools

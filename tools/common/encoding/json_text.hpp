@@ -8,8 +8,6 @@
 /// JSON output that contains no control characters, so that it is safe to print on a terminal.
 namespace taskwire::tools {
 
-bool is_utf8(std::string_view text);
-
 /// Why the parser has refused a text, without the position and without any part of that text.
 std::string explain_json_error(const nlohmann::json::exception& why);
 

@@ -1,6 +1,6 @@
 #include <common/encoding/table_json.hpp>
 
-#include <common/encoding/json_text.hpp>
+#include <common/encoding/text.hpp>
 
 #include <fmt/format.h>
 

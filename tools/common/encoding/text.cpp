@@ -1,5 +1,9 @@
 #include <common/encoding/text.hpp>
 
+#include <utf8cpp/utf8.h>
+
+#include <algorithm>
+
 namespace taskwire::tools {
 
 namespace {
@@ -39,6 +43,22 @@ std::string_view detect_utf16(std::string_view text) {
     return is_utf16(text, 1) ? "UTF-16BE" : "";
 }
 
+bool is_utf8(std::string_view text) {
+    // Skipping ASCII is several times faster than decoding it.
+    const auto is_ascii = [](char each) { return static_cast<unsigned char>(each) < 0x80; };
+    return utf8::is_valid(std::ranges::find_if_not(text, is_ascii), text.end());
+}
+
+std::string_view first_character(std::string_view text) {
+    constexpr std::size_t character_size_max = 4;
+    text = text.substr(0, character_size_max);
+    if (utf8::find_invalid(text.begin(), text.end()) == text.begin())
+        return text.substr(0, 1);
+    std::string_view::iterator end = text.begin();
+    utf8::unchecked::next(end);
+    return {text.begin(), end};
+}
+
 std::string_view trimmed(std::string_view text) {
     for (bool is_done = false; !is_done;) {
         is_done = true;
@@ -53,13 +73,13 @@ std::string_view trimmed(std::string_view text) {
     return text;
 }
 
-std::string_view shortened(std::string_view utf8, std::size_t size_max) {
-    if (utf8.size() <= size_max)
-        return utf8;
-    std::size_t size = size_max;
-    while (size > 0 && (static_cast<unsigned char>(utf8[size]) & 0xC0U) == 0x80U)
-        --size;
-    return utf8.substr(0, size);
+std::string_view shortened(std::string_view text, std::size_t size_max) {
+    if (text.size() <= size_max)
+        return text;
+    std::size_t size = 0;
+    for (std::size_t end = 0; end <= size_max; end += first_character(text.substr(end)).size())
+        size = end;
+    return text.substr(0, size);
 }
 
 } // namespace taskwire::tools

@@ -11,10 +11,15 @@ inline constexpr std::string_view utf8_mark = "\xef\xbb\xbf";
 /// byte order mark, otherwise "UTF-16LE" or "UTF-16BE". For any other text, "".
 std::string_view detect_utf16(std::string_view text);
 
+bool is_utf8(std::string_view text);
+
+/// Returns the bytes of the first character. A byte that starts no valid UTF-8 counts as one.
+std::string_view first_character(std::string_view text);
+
 /// Removes the blanks and line ends around a text, including no-break spaces (U+00A0).
 std::string_view trimmed(std::string_view text);
 
 /// Returns at most the first `size_max` bytes, without splitting a character.
-std::string_view shortened(std::string_view utf8, std::size_t size_max);
+std::string_view shortened(std::string_view text, std::size_t size_max);
 
 } // namespace taskwire::tools

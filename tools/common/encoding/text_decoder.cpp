@@ -1,13 +1,18 @@
 #include <common/encoding/text_decoder.hpp>
 
+#include <common/encoding/text.hpp>
+
+#include <utf8cpp/utf8.h>
+
+#include <array>
 #include <cstddef>
+#include <iterator>
 #include <utility>
 
 namespace taskwire::tools {
 
 namespace {
 
-constexpr char32_t byte_order_mark = 0xfeff;
 constexpr char invalid_utf8 = '\xff';
 
 /// The characters for the bytes 0x80 to 0x9f. All other bytes mean the same as in Latin-1.
@@ -19,28 +24,28 @@ bool is_high_surrogate(char32_t unit) {
     return unit >= 0xd800 && unit < 0xdc00;
 }
 
-bool is_low_surrogate(char32_t unit) {
-    return unit >= 0xdc00 && unit < 0xe000;
-}
-
 } // namespace
 
 std::string_view text_decoder::decode(std::string_view bytes, bool is_last) {
     if (from_ == text_encoding::utf8)
         return bytes;
     text_.clear();
-    if (from_ != text_encoding::windows_1252) {
+    if (from_ == text_encoding::windows_1252) {
+        for (const char each : bytes) {
+            const char32_t code = static_cast<unsigned char>(each);
+            utf8::append(code >= 0x80 && code < 0xa0 ? windows_1252_extras[code - 0x80] : code,
+                         std::back_inserter(text_));
+        }
+    } else {
         undecoded_ += bytes;
         decode_utf16(is_last);
-        return text_;
     }
-    for (const char each : bytes) {
-        const char32_t code = static_cast<unsigned char>(each);
-        append(code >= 0x80 && code < 0xa0 ? windows_1252_extras[code - 0x80] : code);
-    }
+    if (!text_.empty() && !std::exchange(has_started_, true) && !text_.starts_with(utf8_mark))
+        text_.insert(0, utf8_mark);
     return text_;
 }
 
+/// Converts one character at a time, so that a lone surrogate spoils only its own row.
 void text_decoder::decode_utf16(bool is_last) {
     const std::size_t low = from_ == text_encoding::utf16_little_endian ? 0 : 1;
     const auto unit_at = [this, low](std::size_t offset) -> char32_t {
@@ -49,30 +54,21 @@ void text_decoder::decode_utf16(bool is_last) {
     };
     std::size_t offset = 0;
     for (; offset + 2 <= undecoded_.size(); offset += 2) {
-        const char32_t unit = unit_at(offset);
-        if (is_high_surrogate(unit) && offset + 4 > undecoded_.size())
+        const bool is_pair = is_high_surrogate(unit_at(offset));
+        if (is_pair && offset + 4 > undecoded_.size())
             break;
-        if (is_high_surrogate(unit) && is_low_surrogate(unit_at(offset + 2))) {
-            offset += 2;
-            append(0x10000 + ((unit - 0xd800) << 10U) + (unit_at(offset) - 0xdc00));
-        } else {
-            append(unit); // a lone surrogate gives invalid UTF-8
+        const std::array units{unit_at(offset), is_pair ? unit_at(offset + 2) : U'\0'};
+        try {
+            utf8::utf16to8(units.begin(), units.end() - (is_pair ? 0 : 1),
+                           std::back_inserter(text_));
+            offset += is_pair ? 2 : 0;
+        } catch (const utf8::invalid_utf16&) {
+            text_ += invalid_utf8;
         }
     }
     undecoded_.erase(0, offset);
     if (is_last && !undecoded_.empty())
         text_ += invalid_utf8;
-}
-
-void text_decoder::append(char32_t code) {
-    if (!std::exchange(has_started_, true) && code != byte_order_mark)
-        text_ += "\ufeff";
-    // The number of UTF-8 continuation bytes.
-    unsigned left = code < 0x80 ? 0 : code < 0x800 ? 1 : code < 0x10000 ? 2 : 3;
-    const unsigned lead = left == 0 ? 0 : 0xff80U >> left;
-    text_ += static_cast<char>(lead | (code >> (6 * left)));
-    while (left-- > 0)
-        text_ += static_cast<char>(0x80U | ((code >> (6 * left)) & 0x3fU));
 }
 
 } // namespace taskwire::tools

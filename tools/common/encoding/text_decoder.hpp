@@ -20,7 +20,6 @@ class text_decoder {
     std::string_view decode(std::string_view bytes, bool is_last);
 
   private:
-    void append(char32_t code);
     void decode_utf16(bool is_last);
 
     text_encoding from_;

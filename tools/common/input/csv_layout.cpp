@@ -1,6 +1,5 @@
 #include <common/input/csv_layout.hpp>
 
-#include <common/encoding/json_text.hpp>
 #include <common/encoding/text.hpp>
 #include <common/input/csv_sample.hpp>
 #include <common/input/format_hints.hpp>

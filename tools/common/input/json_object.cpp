@@ -2,6 +2,7 @@
 
 #include <common/cli/option_value.hpp>
 #include <common/encoding/json_text.hpp>
+#include <common/encoding/text.hpp>
 
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
@@ -239,8 +240,10 @@ std::optional<line_fault> split_container(std::string_view text, json_object& ou
 }
 
 std::size_t column_of(std::string_view line, std::size_t at) {
-    const auto begins = [](char c) { return (static_cast<unsigned char>(c) & 0xc0U) != 0x80U; };
-    return 1 + static_cast<std::size_t>(std::ranges::count_if(line.substr(0, at), begins));
+    std::size_t column = 1;
+    for (line = line.substr(0, at); !line.empty(); ++column)
+        line.remove_prefix(first_character(line).size());
+    return column;
 }
 
 } // namespace taskwire::tools

@@ -1,6 +1,7 @@
 #include <common/input/json_path.hpp>
 
 #include <common/encoding/json_text.hpp>
+#include <common/encoding/text.hpp>
 
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>

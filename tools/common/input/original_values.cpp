@@ -1,7 +1,7 @@
 #include <common/input/original_values.hpp>
 
-#include <common/encoding/json_text.hpp>
 #include <common/encoding/table_json.hpp>
+#include <common/encoding/text.hpp>
 
 #include <nlohmann/json.hpp>
 

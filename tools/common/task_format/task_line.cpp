@@ -3,6 +3,7 @@
 #include <common/encoding/base64.hpp>
 #include <common/encoding/json_text.hpp>
 #include <common/encoding/table_json.hpp>
+#include <common/encoding/text.hpp>
 #include <common/task_format/message_copy.hpp>
 
 #include <optional>

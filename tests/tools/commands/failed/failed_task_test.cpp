@@ -90,6 +90,8 @@ TEST_SUITE("failed task") {
         CHECK(start("a\tb\nc\x1b[2J\xff\r\n") == "a b c?[2J?");
         CHECK(start(std::string(40, 'x')) == std::string(32, 'x'));
         CHECK(start(std::string(31, 'x') + "\xc3\xa4") == std::string(31, 'x'));
+        CHECK(start(std::string(29, 'x') + "🙂") == std::string(29, 'x'));
+        CHECK(start(std::string(40, '\x80')) == std::string(32, '?'));
     }
 
     TEST_CASE("details have the timestamp as the producer reads it, and as a date if it is one") {

@@ -71,6 +71,14 @@ read_result read_records_at(const std::string& path, std::string_view text) {
     return read_text(options, text);
 }
 
+std::string as_utf16(std::u16string_view text, bool is_big_endian) {
+    std::string bytes;
+    for (const char16_t unit : text)
+        for (const unsigned shift : {is_big_endian ? 8U : 0U, is_big_endian ? 0U : 8U})
+            bytes += static_cast<char>(unit >> shift);
+    return bytes;
+}
+
 } // namespace
 
 TEST_CASE("a table gives the same tasks however it is saved") {
@@ -94,6 +102,19 @@ TEST_CASE("a table gives the same tasks however it is saved") {
     }
     CHECK(read_csv("").tasks.empty());
     CHECK(read_csv("a,b\n").tasks.empty());
+}
+
+TEST_CASE("a lone surrogate in UTF-16 spoils only its own row") {
+    const std::u16string_view text = u"\ufeffa,b\n1,\xd83d\n2,🙂\n3,\xde42\n4,é\n5,\xd83d";
+    for (const bool is_big_endian : {false, true}) {
+        const auto refusal = [](int line) {
+            return std::to_string(line) + ": column 2 is not UTF-8; " +
+                   std::string(encoding_remedy) + "\n";
+        };
+        CHECK(read_csv(as_utf16(text, is_big_endian)).tasks ==
+              refusal(2) + R"({"a":"2","b":"🙂"})" + "\n" + refusal(4) + R"({"a":"4","b":"é"})" +
+                  "\n" + refusal(6));
+    }
 }
 
 TEST_CASE("skipped titles and headers are reported") {
