@@ -55,7 +55,8 @@ std::string parse_encoding(std::string text, text_encoding& out) {
     else if (text == "windows1252" || text == "cp1252" || text == "latin1" || text == "iso88591")
         out = text_encoding::windows_1252;
     else
-        return "must be utf-8, utf-16 or windows-1252; for any other, use iconv -f NAME -t UTF-8";
+        return "must be utf-8, utf-16le, utf-16be or windows-1252; for any other, use iconv -f "
+               "NAME -t UTF-8";
     return {};
 }
 
@@ -102,8 +103,8 @@ option_group record_format_options(input_options& out, raw_input& raw) {
     csv_options& csv = out.csv;
     return {"CSV and JSON records",
             {{"--csv", takes::nothing(raw.csv), "Publish each row of a CSV file as a JSON object",
-              "The header row has the keys, and all values are strings. The separator, a title "
-              "above the header, and UTF-16 are detected."},
+              "The header row has the keys, and all values are strings. The separator and a title "
+              "above the header are detected."},
              {"--records", takes::nothing(raw.records),
               "Publish each record of a JSON array or of JSON Lines",
               "The body is the record as compact JSON. If it is a string, the body is its text."},
@@ -132,9 +133,10 @@ option_group record_format_options(input_options& out, raw_input& raw) {
               "on, but allows spaces around a quoted cell, and reports doubtful quotes."},
              {"--encoding",
               takes::parsed("CHARSET", out.encoding, parse_encoding, "utf-8",
-                            {"utf-8", "utf-16", "windows-1252"}),
+                            {"utf-8", "utf-16le", "utf-16be", "windows-1252"}),
               "Encoding of --csv or --records",
-              "CHARSET is utf-8, utf-16 or windows-1252. A byte order mark overrides it."}}};
+              "CHARSET is utf-8, utf-16le (or utf-16), utf-16be or windows-1252. A byte order mark "
+              "overrides it."}}};
 }
 
 void complete_input(const command_line& line, const raw_input& raw, input_options& out) {

@@ -7,7 +7,7 @@ namespace taskwire::tools {
 
 /// The content of a small text file, however an editor has saved it: its lines end by \n, and the
 /// mark that some put before UTF-8 is gone. `option` names the file in messages.
-/// *Errors*: throws usage_error, also if it is in UTF-16.
+/// *Errors*: throws usage_error, also if it has UTF-16's byte order mark or a NUL byte.
 std::string read_text_file(const char* option, const std::string& path,
                            std::size_t size_max = std::size_t{1} << 20U);
 

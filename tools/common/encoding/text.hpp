@@ -7,9 +7,8 @@ namespace taskwire::tools {
 /// The byte order mark (BOM) that some editors put at the start of UTF-8 text.
 inline constexpr std::string_view utf8_mark = "\xef\xbb\xbf";
 
-/// If the start of a text shows that it is UTF-16, the encoding's name for iconv: "UTF-16" with a
-/// byte order mark, otherwise "UTF-16LE" or "UTF-16BE". For any other text, "".
-std::string_view detect_utf16(std::string_view text);
+/// True if the text starts with a byte order mark of UTF-16, in either byte order.
+bool has_utf16_mark(std::string_view text);
 
 bool is_utf8(std::string_view text);
 

@@ -90,6 +90,10 @@ class layout_finder {
             return;
         const auto table =
             std::span(sample.rows).subspan(is_header_known() ? 0 : find_header(sample));
+        // In UTF-16LE, the NUL of a row's line end starts the next row.
+        if (!check_nul(table.front().source).empty() ||
+            (table.size() > 1 && table[1].source.starts_with('\0')))
+            layout_.fault = describe_nul();
         check_quoting(table);
         if (!is_header_known())
             check_header(sample, table);
@@ -343,9 +347,6 @@ class layout_finder {
             const std::string_view name = trimmed(cell);
             layout_.columns.push_back({std::string(name), std::string(name)});
             const auto [first, is_new] = numbers.emplace(name, layout_.columns.size());
-            if (name.find('\0') != std::string_view::npos)
-                fail(fmt::format("line {}: the header contains a NUL byte", header.line),
-                     "if the input is UTF-16, give --encoding utf-16");
             if (!is_utf8(name))
                 fail(fmt::format("line {}: the header is not UTF-8", header.line),
                      std::string(encoding_remedy));

@@ -144,7 +144,9 @@ void csv_reader::add_row(const csv_row& row, bool spans_lines, record_batch& out
             "line {}: spaces and tabs after a closing quote are removed, here and below",
             row.line));
     std::string& body = bodies_.emplace_back();
-    std::string fault = write_object(row, body);
+    std::string fault = check_nul(source);
+    if (fault.empty())
+        fault = write_object(row, body);
     if (spans_lines && row.fault != unclosed_quote && options_.quoting == csv_quoting::detected &&
         layout_.separator && joins_complete_rows(source, *layout_.separator, keys_.size())) {
         if (layout_.may_lack_quoting)

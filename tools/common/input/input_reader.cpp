@@ -12,17 +12,15 @@ namespace taskwire::tools {
 
 namespace {
 
-constexpr std::size_t encoding_probe_size = 4;
 constexpr std::size_t suggesting_line_size_max = 4096;
 
-text_encoding detect_encoding(std::string_view start, text_encoding usual) {
+text_encoding choose_encoding(std::string_view start, text_encoding declared) {
     if (start.starts_with(utf8_mark))
         return text_encoding::utf8;
-    const std::string_view name = detect_utf16(start);
-    if (name.empty())
-        return usual;
-    return name == "UTF-16BE" || start.starts_with("\xfe\xff") ? text_encoding::utf16_big_endian
-                                                               : text_encoding::utf16_little_endian;
+    if (!has_utf16_mark(start))
+        return declared;
+    return start.starts_with('\xfe') ? text_encoding::utf16_big_endian
+                                     : text_encoding::utf16_little_endian;
 }
 
 std::size_t held_size_max(const input_options& options) {
@@ -56,15 +54,14 @@ void input_reader::read_plain(std::string_view chunk, bool is_last) {
     plain_.feed(chunk);
     if (is_last)
         plain_.finish();
-    if (const auto fault = plain_.check_text()) {
-        batch_.fault = {
-            fault->problem,
-            fmt::format(R"({} < FILE | taskwire-producer …; for binary data use -w or -d '\n')",
-                        fault->converter)};
+    batch_.fault = plain_.check_text();
+    if (batch_.fault)
         return;
-    }
-    while (auto found = plain_.next())
+    while (auto found = plain_.next()) {
+        if (options_.records.cut == framing::lines)
+            found->fault = check_nul(found->body);
         batch_.records.push_back(*std::move(found));
+    }
 }
 
 /// Warns about plain lines that look like CSV or JSON, or contain suspicious bytes. Each warning is
@@ -94,9 +91,9 @@ void input_reader::read_structured(std::string_view chunk, more_input more) {
     const bool is_last = more == more_input::none;
     if (!decoder_) {
         chunk = start_ += chunk;
-        if (start_.size() < encoding_probe_size && !is_last)
+        if (start_.size() < utf8_mark.size() && !is_last)
             return;
-        decoder_.emplace(detect_encoding(chunk.substr(0, encoding_probe_size), options_.encoding));
+        decoder_.emplace(choose_encoding(chunk, options_.encoding));
     }
     const std::string_view text = decoder_->decode(chunk, is_last);
     if (options_.format == input_format::csv)

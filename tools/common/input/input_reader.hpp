@@ -22,8 +22,7 @@ struct input_options {
     input_format format = input_format::plain;
     record_options records = {};
     csv_options csv = {};
-    /// The encoding of CSV and JSON records. A byte order mark overrides this setting, and UTF-16
-    /// is detected even without a mark.
+    /// The encoding of CSV and JSON records. A byte order mark overrides this setting.
     text_encoding encoding = text_encoding::utf8;
     bool suggests_format = true; // warn if plain lines look like CSV or JSON
     std::optional<json_path> records_at = {};

@@ -25,8 +25,10 @@ bool is_one_of(char each, std::string_view set) {
 /// Returns "" if `source` is one JSON value.
 std::string check_json(std::string_view source) {
     // The parser takes NUL for the end, and skips a byte order mark.
-    if (source.find('\0') != std::string_view::npos || source.starts_with(utf8_mark))
-        return "not JSON: it contains a NUL byte or a byte order mark";
+    if (std::string fault = check_nul(source); !fault.empty())
+        return fault;
+    if (source.starts_with(utf8_mark))
+        return "not JSON: it contains a byte order mark";
     if (nlohmann::json::accept(source))
         return {};
     if (!is_utf8(source))
@@ -78,6 +80,10 @@ void json_record_reader::read(std::string_view chunk, more_input more, record_ba
     dropped_ += lines_.size();
     lines_.clear();
     for (const char next : chunk) {
+        if (++byte_count_ <= 2 && next == '\0') { // JSON starts with an ASCII character
+            out.fault = describe_nul();
+            break;
+        }
         if (is_in_record_ && ends_before(next))
             end_record(out);
         is_in_record_ ? take(next, out) : take_between_records(next, out);

@@ -74,6 +74,7 @@ class json_record_reader {
     std::vector<std::uint64_t> null_lines_;
     std::uint64_t array_line_ = 0; // the line where the open array of records starts, or 0
     std::uint64_t array_count_ = 0;
+    std::uint64_t byte_count_ = 0;
     std::size_t bom_size_ = 0; // bytes of a byte order mark that have been skipped
     char previous_ = '\0';
     bool may_wrap_array_ = false; // the first record is an object with an array of objects

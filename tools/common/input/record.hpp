@@ -44,6 +44,24 @@ struct input_fault {
     std::string resume_options = {}; // the options to resume the input at a second header
 };
 
+/// The message for a NUL byte in a line, row or record.
+inline constexpr std::string_view nul_problem = "the input contains a NUL byte";
+inline constexpr std::string_view nul_remedy =
+    "if it is UTF-16, convert it with iconv, or give --csv or --records with --encoding utf-16le "
+    R"(or utf-16be; if it comes from -print0, give -0; for binary lines, give -d '\n')";
+
+/// Returns the fault of a record whose source contains a NUL byte, or else "".
+inline std::string check_nul(std::string_view source) {
+    if (source.find('\0') == std::string_view::npos)
+        return {};
+    return std::string(nul_problem).append("; ").append(nul_remedy);
+}
+
+/// A NUL byte at the start of the input refuses all of it, because its records are cut wrongly.
+inline input_fault describe_nul() {
+    return {std::string(nul_problem), std::string(nul_remedy)};
+}
+
 /// What a reader has found in one chunk of its input.
 /// *Lifetimes*: the views are valid until the reader gets the next chunk. All `framed` views point
 /// into one buffer, in order.

@@ -127,22 +127,27 @@ bool record_splitter::is_hopeless(std::uint64_t held) const {
     return held > strippable && held - strippable > options_.size_max;
 }
 
-std::optional<text_fault> record_splitter::check_text() const {
+std::optional<input_fault> record_splitter::check_text() const {
     if (options_.cut != framing::lines || line_ > 0)
         return std::nullopt;
-    if (const std::string_view encoding = detect_utf16(buffer_); !encoding.empty())
-        return text_fault{"stdin is UTF-16 text", fmt::format("iconv -f {} -t UTF-8", encoding)};
+    const auto remedy = [](std::string_view converter) {
+        return fmt::format(R"({} < FILE | taskwire producer …; for binary data use -w or -d '\n')",
+                           converter);
+    };
+    if (has_utf16_mark(buffer_))
+        return input_fault{"stdin is UTF-16 text", remedy("iconv -f UTF-16 -t UTF-8")};
+    // The first line includes the byte after its newline, which in UTF-16LE is the newline's NUL.
+    const std::size_t line_end = std::min(buffer_.find('\n', scanned_), buffer_.size());
+    if (buffer_.find('\0', scanned_) <= line_end + 1)
+        return describe_nul();
     const bool is_one_line = finished_ && buffer_.find('\n') == std::string::npos;
     if (const std::size_t at = is_one_line ? buffer_.find('\r') : std::string::npos;
         at != std::string::npos && at + 1 < buffer_.size())
-        return text_fault{"the lines of stdin end in CR alone", R"(tr '\r' '\n')"};
+        return input_fault{"the lines of stdin end in CR alone", remedy(R"(tr '\r' '\n')")};
     return std::nullopt;
 }
 
 std::string_view line_warning(std::string_view line) {
-    if (line.find('\0') != std::string_view::npos)
-        return R"(contains a NUL byte; use -0 if tasks end in NUL, iconv if the input is UTF-16, )"
-               R"(or -d '\n' if the byte is intended)";
     if (line.find('\r') != std::string_view::npos)
         return R"(contains a carriage return; use -d '\r' if tasks end in CR, or -d '\n' if the )"
                R"(byte is intended)";

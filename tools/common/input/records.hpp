@@ -27,12 +27,6 @@ struct record_options {
     bool skip_blank = false; // records of nothing but white space
 };
 
-/// Text in an encoding, or with line ends, that framing::lines does not read.
-struct text_fault {
-    std::string problem;
-    std::string converter; // a shell command that makes it readable
-};
-
 /// A splitter that cuts a stream that comes in pieces of any size into records.
 /// *Use*: feed() or finish(), then next() until it returns nothing; the last record needs no
 /// delimiter. It is binary-safe, holds at most one partial record and the records not yet taken,
@@ -48,7 +42,7 @@ class record_splitter {
 
     /// Why the input cannot be read as lines. Call it after feed() or finish(), before next(): it
     /// finds a fault only while no record has been taken.
-    std::optional<text_fault> check_text() const;
+    std::optional<input_fault> check_text() const;
 
     /// Bytes held: stop feeding while it is large and next() still returns records.
     std::size_t buffered() const { return buffer_.size() - begin_; }
@@ -71,7 +65,7 @@ class record_splitter {
     bool is_cut_ = false; // the rest of a record that is too large is still to come
 };
 
-/// A warning if a line has a byte that suggests another framing or encoding; otherwise "".
+/// A warning if a line has a carriage return, which suggests another framing; otherwise "".
 std::string_view line_warning(std::string_view line);
 
 /// `body` as it stands in a stream that is cut so.

@@ -67,9 +67,14 @@ class DryRun(unittest.TestCase):
 
     def test_encodings(self):
         table = as_csv(list(ROWS[0]), [each.values() for each in ROWS], delimiter="\t")
-        for encoding in ("utf-8-sig", "utf-16", "utf-16-le", "utf-16-be"):
-            self.assertEqual(objects(table.encode(encoding), "--csv"), ROWS, encoding)
-            self.assertEqual(objects(json.dumps(ROWS, ensure_ascii=False).encode(encoding), "--records"), ROWS)
+        for option, text in (("--csv", table), ("--records", json.dumps(ROWS, ensure_ascii=False))):
+            for encoding in ("utf-8", "utf-16-le", "utf-16-be"):
+                self.assertEqual(objects(("\ufeff" + text).encode(encoding), option, "--encoding", "cp1252"), ROWS)
+                self.assertEqual(objects(text.encode(encoding), option, "--encoding", encoding), ROWS)
+            for encoding in ("utf-16-le", "utf-16-be"):
+                out, err = dry_run(text.encode(encoding), option, expect=65)
+                self.assertEqual(out, b"")
+                self.assertRegex(err, "(?s)NUL byte.*UTF-16.*--encoding.*-print0")
         self.assertEqual(objects("a\n5 € für\n".encode("cp1252"), "--csv", "--encoding", "CP1252"), [{"a": "5 € für"}])
 
     def test_bad_rows_are_named_and_the_others_shown(self):

@@ -156,8 +156,9 @@ class ProducerTest(unittest.TestCase):
 
     def test_utf_16_and_cr_line_ends_are_refused_whole(self):
         self.declare()
-        for text, remedy in (("a\nb\n".encode("utf-16"), "iconv -f UTF-16 -t UTF-8"),
-                             ("a\nb\n".encode("utf-16-le"), "iconv -f UTF-16LE -t UTF-8"),
+        for text, remedy in (("a\nb\n".encode("utf-16"), "iconv -f UTF-16 -t UTF-8 < FILE | taskwire producer "),
+                             ("a\nb\n".encode("utf-16-le"), "if it is UTF-16, convert it with iconv"),
+                             (b"./a\0./b\0", "if it comes from -print0, give -0"),
                              (b"a\rb\r", r"tr '\r' '\n'")):
             with self.subTest(remedy), tempfile.TemporaryDirectory() as folder:
                 with open(folder + "/left", "w+b", buffering=0) as left:
@@ -170,14 +171,24 @@ class ProducerTest(unittest.TestCase):
                 self.assertEqual(producer("-w", self.queue, stdin=text).code, 0)
                 self.assertEqual(self.bodies(), [text])
 
-    def test_the_first_line_with_cr_or_nul_gets_a_warning(self):
+    def test_the_first_line_with_cr_gets_a_warning(self):
         self.declare()
-        lines = [b"one", b"two\rthree", b"four\0"]
+        lines = [b"one", b"two\rthree", b"four\rfive"]
         done = producer(self.queue, stdin=b"\n".join(lines))
         self.assertIn("line 2 contains a carriage return", done.stderr)
         self.assertNotIn("line 3", done.stderr)
         self.assertNotIn("contains", producer("-d", r"\n", self.queue, stdin=b"\n".join(lines)).stderr)
         self.assertEqual(self.bodies(), 2 * lines)
+
+    def test_a_line_with_nul_is_refused_and_saved(self):
+        self.declare()
+        with tempfile.TemporaryDirectory() as folder:
+            done = producer(self.queue, "--rejects", folder + "/left", stdin=b"one\ntwo\0three\nfour\n")
+            self.assertEqual(done.code, 65, done.stderr)
+            self.assertIn("line 2: the input contains a NUL byte", done.stderr)
+            with open(folder + "/left", "rb") as left:
+                self.assertEqual(producer("-d", r"\n", self.queue, stdin=left.read()).code, 0)
+        self.assertEqual(self.bodies(), [b"one", b"four", b"two\0three"])
 
     def test_a_closed_stdin_or_stdout_is_told(self):
         self.declare()

@@ -68,9 +68,11 @@ TEST_CASE("where the URL comes from: flag, file, TASKWIRE_URL, AMQP_URL, default
     const temporary_file wide("\xff\xfe"
                               "a");
     CHECK(failure_of({"--url-file", wide.path()}) ==
-          "--url-file: " + wide.path() + " is in UTF-16; save it as UTF-8");
+          "--url-file: " + wide.path() + " is in UTF-16 or contains a NUL byte; save it as UTF-8");
     const temporary_file without_bom(std::string{'a', '\0', 'm', '\0'});
     CHECK(failure_of({"--url-file", without_bom.path()}).ends_with("save it as UTF-8"));
+    const temporary_file with_nul(std::string("amqp://from-file/\nx") + '\0');
+    CHECK(failure_of({"--url-file", with_nul.path()}).ends_with("save it as UTF-8"));
     CHECK(resolved({"-u", "amqp://from-flag/v\r"}).protocol.virtual_host == "v");
     CHECK(resolved({"-u", "amqp://from-flag/"}).endpoints.front().host == "from-flag");
     const scoped_environment file("TASKWIRE_URL_FILE", secret.path().c_str());

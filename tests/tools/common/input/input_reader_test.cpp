@@ -117,6 +117,41 @@ TEST_CASE("a lone surrogate in UTF-16 spoils only its own row") {
     }
 }
 
+TEST_CASE("UTF-16 without a byte order mark gives no task, and the message names both causes") {
+    const auto check_refusal = [](const input_options& options, std::u16string_view text) {
+        for (const bool is_big_endian : {false, true}) {
+            const std::string bytes = as_utf16(text, is_big_endian);
+            std::string warnings;
+            const std::string tasks = read_in_pieces(options, bytes, bytes.size(), warnings);
+            CAPTURE(tasks);
+            CHECK(tasks.starts_with("the input contains a NUL byte; if it is UTF-16"));
+            CHECK(tasks.find("-print0, give -0") != std::string::npos);
+        }
+    };
+    for (const auto* text :
+         {u"a,b\r\n1,2\r\n", u"no newline", u"\nx", u"да\nнет\n", u"日本\n中国\n"}) {
+        check_refusal({}, text);
+        check_refusal({.format = input_format::jsonl}, text);
+        check_refusal({.format = input_format::csv}, text);
+        check_refusal({.format = input_format::csv, .csv = {.lacks_header = true}}, text);
+    }
+    input_options records{.format = input_format::json_records};
+    for (const auto* text : {u"[1,2]", u"{\"a\":[1]}\n", u"\"日本\""})
+        check_refusal(records, text);
+    REQUIRE(parse_json_path(".a", records.records_at.emplace()).empty());
+    check_refusal(records, u"{\"a\":[1]}\n");
+}
+
+TEST_CASE("a later line, row or record with a NUL byte is refused alone") {
+    using namespace std::string_literals;
+    const std::string refusal = "2: the input contains a NUL byte; "s.append(nul_remedy) + "\n";
+    CHECK(read_text({}, "a\nb\0c\nd\n"s).tasks == "a\n" + refusal + "d\n");
+    CHECK(read_csv("a,b\n1,x\0y\n2,z\n"s).tasks == refusal + R"({"a":"2","b":"z"})" + "\n");
+    CHECK(read_records("1\n\"x\0\"\n3\n"s).tasks == "1\n" + refusal + "3\n");
+    CHECK(read_text({.records = {.cut = framing::delimiter, .delimiter = "\n"}}, "a\0\nb\0c\n"s)
+              .tasks == "a\0\nb\0c\n"s);
+}
+
 TEST_CASE("skipped titles and headers are reported") {
     CHECK(read_csv("Guests\n\na,b\n1,2\n").warnings.starts_with("line 3 is the header"));
     CHECK(read_csv("Source,Bank\n\nland,2001,2002,2003,2004\nPeru,1,2,3,4\n")
@@ -156,7 +191,6 @@ TEST_CASE("an ambiguous table names the line, the cause and the option") {
         {"[{\"a\":1,\"b\":2}]", "stdin is JSON, not CSV; use --records"},
         {"\x1f\x8b\x08", "pipe it through zcat"},
         {"PK\3\4", "stdin is a workbook"}};
-    CHECK(read_csv({"\x0a\x4e\x0b\x4e,\0x\0", 8}).mentions("give --encoding utf-16"));
     for (const auto& each : cases) {
         const read_result result = read_csv(each.first);
         CHECK_MESSAGE(result.mentions(each.second), result.tasks);

@@ -66,7 +66,7 @@ std::string converter_for(std::string_view input, const record_options& options 
     splitter.feed(input.substr(first));
     splitter.finish();
     const auto fault = splitter.check_text();
-    return fault ? fault->converter : "";
+    return fault ? fault->remedy.substr(0, fault->remedy.find(" < FILE | taskwire producer ")) : "";
 }
 
 } // namespace
@@ -93,22 +93,9 @@ TEST_CASE("a UTF-8 mark is no part of the first line") {
     check({.cut = framing::whole}, mark, {mark + "|1|1"});
 }
 
-TEST_CASE("UTF-16 is detected before the first line, with or without a byte order mark") {
+TEST_CASE("a byte order mark of UTF-16 refuses the input before the first line") {
     CHECK(converter_for("\xff\xfex\0\n\0"s) == "iconv -f UTF-16 -t UTF-8");
     CHECK(converter_for("\xfe\xff\0x\0\n"s) == "iconv -f UTF-16 -t UTF-8");
-    for (const std::u16string_view text :
-         {u"aa\r\nbb\r\n", u"no newline", u"\nx", u"да\n", u"日本\n", u"上海\r\n", u"一个\n"}) {
-        std::string little;
-        std::string big;
-        for (const char16_t unit : text) {
-            const auto low = static_cast<char>(unit);
-            const auto high = static_cast<char>(unit >> 8U);
-            little += {low, high};
-            big += {high, low};
-        }
-        CHECK(converter_for(little) == "iconv -f UTF-16LE -t UTF-8");
-        CHECK(converter_for(big) == "iconv -f UTF-16BE -t UTF-8");
-    }
 }
 
 TEST_CASE("lines that end in CR alone are refused") {
@@ -117,15 +104,14 @@ TEST_CASE("lines that end in CR alone are refused") {
 }
 
 TEST_CASE("other lines are not refused, and other framings take any bytes") {
-    for (const std::string& input : {""s, "a\r"s, "a\r\nb\rc"s, "a\rb\n"s, "x\0y\n\xff\xfe\n"s})
+    for (const std::string& input : {""s, "a\r"s, "a\r\nb\rc"s, "a\rb\n"s, "x\ny\0\n\xff\xfe\n"s})
         CHECK(converter_for(input).empty());
     for (const framing cut : {framing::null, framing::delimiter, framing::whole})
         for (const std::string& input : {"\xff\xfex\0"s, "a\0b\0\n\0"s, "a\rb\r"s})
             CHECK(converter_for(input, {.cut = cut, .delimiter = "\n"}).empty());
 }
 
-TEST_CASE("a line with NUL or CR gets a warning") {
-    CHECK(line_warning("one\0two"s).starts_with("contains a NUL byte; use -0"));
+TEST_CASE("a line with CR gets a warning") {
     CHECK(line_warning("one\rtwo").starts_with(R"(contains a carriage return; use -d '\r')"));
     CHECK(line_warning("one\ttwo \xff").empty());
 }
