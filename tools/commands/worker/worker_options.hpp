@@ -47,7 +47,7 @@ struct reply_timeouts {
 
 inline constexpr std::chrono::milliseconds pause_check_default{4'000};
 
-/// The command line of taskwire-worker.
+/// The command line of `taskwire worker`.
 struct worker_options {
     shared_options shared;
     std::vector<queue_choice> queues;
