@@ -70,7 +70,6 @@ complete -c taskwire -n '__fish_seen_subcommand_from producer' -l progress -x -a
 complete -c taskwire -n '__fish_seen_subcommand_from producer' -l config -r -F -d 'Read options from FILE'
 complete -c taskwire -n '__fish_seen_subcommand_from producer' -s h -l help -d 'Print a summary'
 complete -c taskwire -n '__fish_seen_subcommand_from producer' -l version -d 'Print the version'
-complete -c taskwire -n '__fish_seen_subcommand_from worker' -n __fish_is_first_arg -f -a ''
 complete -c taskwire -n '__fish_seen_subcommand_from worker' -s j -l jobs -x -a 'auto' -d 'Run up to N commands at once'
 complete -c taskwire -n '__fish_seen_subcommand_from worker' -l shell -x -a '' -d 'Run LINE with /bin/sh instead of a COMMAND'
 complete -c taskwire -n '__fish_seen_subcommand_from worker' -l require-command -d 'Refuse to start without COMMAND or --shell'
