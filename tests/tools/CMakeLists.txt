@@ -32,6 +32,7 @@ if(TARGET taskwire_example_submit_tasks)
     add_suite(commands/library_interop extra BROKER EVERY_VERSION
         PROGRAMS taskwire_example_submit_tasks)
 endif()
+add_suite(commands/output_for_programs extra EVERY_RUN BROKER)
 add_suite(commands/result_faults extra BROKER EVERY_VERSION)
 
 add_suite(commands/bench/modes_and_report extra BROKER)
@@ -89,6 +90,7 @@ add_suite(commands/worker/stay_open default BROKER EVERY_VERSION MAIN_SUITE)
 add_suite(commands/worker/stop_with_broken_output extra BROKER)
 add_suite(commands/worker/systemd_unit default BROKER)
 add_suite(commands/worker/unresponsive_broker extra ${slow_outages})
+add_suite(commands/worker/variables_and_requests extra EVERY_RUN BROKER)
 
 add_suite(queues/broker/channel_and_queue_limits default BROKER EVERY_VERSION)
 add_suite(queues/broker/classic_queue_node_down extra ${slow_outages})
