@@ -157,3 +157,20 @@ TEST_CASE("forwarding drops what applied only to the last queue") {
     CHECK(message_properties::for_forwarding(message) == expected);
     CHECK(message_properties{message}.headers == headers);
 }
+
+TEST_CASE("a delivery is built from the reply to basic.get") {
+    const taskwire::spec::basic::get_ok method{.delivery_tag = 7, .routing_key = "q"};
+    const taskwire::delivery message{{}, method, taskwire::proto::content{}};
+    CHECK(message.delivery_tag() == 7);
+    CHECK(message.routing_key() == "q");
+}
+
+TEST_CASE("later URIs of a list may omit the login and the vhost, but not change them") {
+    const auto with_second = [](const std::string& uri) {
+        return taskwire::connect_options::from_uri("amqp://ann:secret@a/shop," + uri);
+    };
+    for (const char* uri : {"amqp://b", "amqp://ann:secret@b/shop"})
+        CHECK(with_second(uri).endpoints.size() == 2);
+    for (const char* uri : {"amqp://bob:secret@b", "amqp://ann:other@b", "amqp://b/other"})
+        CHECK_THROWS_AS(with_second(uri), std::system_error);
+}

@@ -32,7 +32,7 @@ class Install(PackageCase):
             self.assertTrue((moved / "share/doc/libtaskwire-dev" / page).is_file(), page)
         flags = run("pkg-config", "--cflags", "--libs", next(moved.rglob("taskwire.pc"))).split()
         run("clang++-19", "-std=c++20", "-DDOCTEST_CONFIG_IMPLEMENT_WITH_MAIN",
-            SOURCE / "tests/released/v1/client.cpp", *flags, "-o", self.folder / "client")
+            SOURCE / "tests/lib/broker/completion_tokens_test.cpp", *flags, "-o", self.folder / "client")
         self.assertIn("Status: SUCCESS", run(self.folder / "client"))
 
     def test_pkg_config_links_the_test_broker(self):

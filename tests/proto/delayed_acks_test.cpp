@@ -164,5 +164,14 @@ TEST_CASE("no acknowledgement is delayed in a transaction, or while a reply is d
     talk.client(delayed_acks_of({1})).expect(single_ack(1)).replay_once();
 }
 
+TEST_CASE("an acknowledgement frees its part of the prefetch") {
+    const auto uses = [](std::size_t count) {
+        return [count](world& w) { CHECK(w.machine.used_prefetch(one) == count); };
+    };
+    auto talk = four();
+    talk.check(uses(4)).client([](world& w) { CHECK(!w.machine.send(one, ack{2, false})); });
+    talk.expect(single_ack(2)).check(uses(3)).replay_once();
+}
+
 } // namespace
 } // namespace taskwire::test

@@ -179,3 +179,11 @@ TEST_CASE("messages allocate nothing once the window is warm") {
     run();
     CHECK(test::allocated().count == before);
 }
+
+TEST_CASE("a waiting message that is forgotten is neither sent nor reported") {
+    publishing with;
+    with.window.forget(with.window.add({.size = 1}, with.now));
+    CHECK(with.window.awaited_count() == 0);
+    CHECK(with.sent().empty());
+    CHECK(with.ended().empty());
+}

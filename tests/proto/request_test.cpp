@@ -291,3 +291,27 @@ TEST_CASE("tx and confirm exclude each other while the first one waits its turn"
         .event("failed 2.2 #7 a channel cannot be in tx and confirm mode")
         .replay();
 }
+
+TEST_CASE("a declaration with no-wait holds up no request") {
+    open_channel()
+        .client([](world& w) {
+            CHECK(w.machine.declare_no_wait(one, {.queue = "q", .durable = true}));
+            CHECK(w.machine.output().front() ==
+                  std::string_view{"\1\0\1\0\0\0\15\0\62\0\12\0\0\1q\22\0\0\0\0\316", 21});
+            w.request(one, spec::queue::purge{"q"});
+        })
+        .expect("1 queue.declare queue=q durable")
+        .expect("1 queue.purge queue=q")
+        .replay_once();
+}
+
+TEST_CASE("nothing is sent with no-wait on a channel that is closing") {
+    open_channel()
+        .client([](world& w) {
+            w.machine.close_channel(one, w.now);
+            CHECK_FALSE(w.machine.declare_no_wait(one, {.queue = "q"}));
+            w.machine.cancel_no_wait(one, "c");
+        })
+        .expect("1 channel.close...")
+        .replay_once();
+}

@@ -12,9 +12,17 @@ namespace taskwire {
 
 using namespace std::chrono_literals;
 
+TEST_CASE("an array is empty until it has an element") {
+    array names;
+    CHECK(names.view().empty());
+    names.append("a");
+    CHECK_FALSE(names.view().empty());
+}
+
 TEST_CASE("sizes and durations are sent as the signed integers that RabbitMQ reads") {
     CHECK(table{{"n", std::uint64_t{7}}} == table{{"n", std::int64_t{7}}});
     CHECK(table{{"n", 7ULL}} == table{{"n", 7UL}});
+    CHECK(table{{"n", 7LL}} == table{{"n", std::int64_t{7}}});
     CHECK(table{{"n", sizeof(char)}}.get<std::size_t>("n") == 1U);
     CHECK(table{{"ttl", 2min}} == table{{"ttl", std::int64_t{120'000}}});
     CHECK(table{{"ttl", 1.5s}}.get<int>("ttl") == 1'500);

@@ -44,6 +44,11 @@ if(TARGET taskwire_client)
     taskwire_add_test(broker.hosted extra OWN_BROKER EVERY_VERSION
         COMMAND broker_test --test-suite=hosted)
 
+    add_executable(completion_tokens_test completion_tokens_test.cpp)
+    target_link_libraries(completion_tokens_test PRIVATE taskwire_test_main taskwire::client)
+    taskwire_add_test(broker.completion-tokens extra EVERY_RUN BROKER
+        COMMAND ${with_url} $<TARGET_FILE:completion_tokens_test>)
+
     add_executable(broker_recovery_test recovery_test.cpp relay.cpp)
     target_link_libraries(broker_recovery_test PRIVATE taskwire_test_main taskwire::client)
     taskwire_add_test(broker.recovery extra BROKER EVERY_VERSION

@@ -6,7 +6,7 @@ endif()
 
 set(example ${PROJECT_SOURCE_DIR}/lib/examples/unit_test.cpp)
 add_executable(testing_test asio_test.cpp broker_test.cpp consuming_test.cpp faults_test.cpp
-    queues_test.cpp routing_test.cpp sweep_test.cpp ${example})
+    handles_test.cpp queues_test.cpp routing_test.cpp sweep_test.cpp ${example})
 target_link_libraries(testing_test PRIVATE taskwire::testing taskwire_test_main)
 
 taskwire_add_test(testing.in-process fast THREADED COMMAND testing_test)

@@ -231,6 +231,22 @@ TEST_CASE("a sweep with all faults passes a correct relay with two connections")
     CHECK(result.runs > 80);
 }
 
+TEST_CASE("a broker names the point at which it fails") {
+    testing::broker broker;
+    CHECK(broker.fault_point().empty());
+    broker.fail_at("crash in insert #1");
+    CHECK(broker.fault_point() == "crash in insert #1");
+}
+
+TEST_CASE("a result counts the runs that did not reach their point") {
+    testing::sweep_result result;
+    result.runs = 3;
+    result.unreached = {"crash in insert #1"};
+    std::ostringstream text;
+    text << result;
+    CHECK(text.str() == "0 of 3 runs failed, 1 did not reach their point");
+}
+
 TEST_SUITE_END();
 
 } // namespace
