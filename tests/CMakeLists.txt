@@ -20,7 +20,7 @@ if(TASKWIRE_LIBRARY_TESTS_ONLY)
 else()
     set(folders support codegen proto proto/captures simulation lib lib/broker lib/blocking
         lib/testing lib/loop lib/cluster lib/contract lib/tutorials tools tools/interop
-        tools/manual released)
+        tools/manual stored)
     if(TASKWIRE_EXTRA_TESTS)
         list(APPEND folders proto/oracles bench chaos everyday package package/platforms
             checks/tidy checks/mutations checks/runner)
