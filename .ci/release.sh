@@ -4,8 +4,7 @@ set -euo pipefail
 cd "$(dirname "$0")/.."
 . tests/support/steps.sh
 
-# VERSION:COMMIT, the oldest first.
-earlier_releases=(0.2.1:96ad1a8 0.3.0:53e62da 0.4.0:eb07a5e 0.5.0:5bfd1a2d 0.6.0:1ac890dd)
+previous_release=6c2d313e # 0.7.0
 
 # The suites that differ most between RabbitMQ versions, after the probes and the contract suite.
 older_brokers=(3.13 4.0 4.2)
@@ -31,17 +30,17 @@ usage: .ci/release.sh [--full] [--dry-run | STEP...]
 Runs the release's tests on the current commit, and writes the packages into build/packages. The logs
 are in build/release-logs/COMMIT. Another run on the same commit skips the steps that have passed.
 
-  --full      add all suites on the older brokers, all rows of the matrix, the comparisons with all
-              earlier releases, and an upgrade with ten million tasks
+  --full      add all suites on the older brokers, all rows of the matrix, and an upgrade with ten
+              million tasks
   --dry-run   only print the steps
   STEP        run only these steps. Steps with different build folders can run side by side, if
-              each has two cores. vs-* use the program that tests builds, and *upgrade the one that
-              chaos builds.
+              each has two cores. vs-previous uses the program that tests builds, and *upgrade the
+              one that chaos builds.
 END
 }
 
 for_each_step() { # for_each_step FUNCTION: calls FUNCTION NAME COMMAND...
-    local group release
+    local group
     "$1" quickstart env -u AMQP_URL tools/quickstart.sh
     "$1" tests tests/run.sh
     for group in $(tests/run.sh --list-groups); do
@@ -57,22 +56,15 @@ for_each_step() { # for_each_step FUNCTION: calls FUNCTION NAME COMMAND...
                -DCMAKE_CXX_FLAGS_DEBUG=-O0 &&
                cmake --build --preset clang && ctest --preset clang -L fast --no-tests=error'
     "$1" mutations python3 tests/checks/mutations/mutate.py . build/mutations \
-        --sample 10 --seed "${earlier_releases[-1]}" proto/ lib/ tools/
-    add_comparison "$1" "${earlier_releases[-1]}"
+        --sample 10 --seed "$previous_release" proto/ lib/ tools/
+    "$1" vs-previous tests/everyday/run.py build/tests/tools/taskwire --against "$previous_release"
     "$1" upgrade rolling_upgrade --tasks 200000
     "$1" packages tools/package.sh --arm64
     [[ $is_full ]] || return 0
     for group in "${older_brokers[@]/#/rabbitmq-}" matrix; do
         "$1" "full-$group" tests/run.sh --group "$group"
     done
-    for release in "${earlier_releases[@]:0:${#earlier_releases[@]}-1}"; do
-        add_comparison "$1" "$release"
-    done
     "$1" full-upgrade rolling_upgrade --tasks 10000000
-}
-
-add_comparison() { # add_comparison FUNCTION VERSION:COMMIT
-    "$1" "vs-${2%:*}" tests/everyday/run.py build/tests/tools/taskwire --against "${2#*:}"
 }
 
 has_word() { [[ " ${*:2} " == *" $1 "* ]]; } # has_word WORD LIST...
@@ -93,12 +85,9 @@ test_older_brokers() {
 }
 
 rolling_upgrade() { # rolling_upgrade OPTION...
-    local release programs=()
-    for release in "${earlier_releases[@]}"; do
-        programs+=("$(tests/everyday/build_release.sh "${release#*:}")") || return
-    done
-    tests/chaos/upgrade.py "$@" tests/support/broker.sh "${programs[@]}" \
-        build/tests-optimised/tools/taskwire
+    local previous
+    previous=$(tests/everyday/build_release.sh "$previous_release") || return
+    tests/chaos/upgrade.py "$@" tests/support/broker.sh "$previous" build/tests-optimised/tools/taskwire
 }
 
 fail() {
@@ -176,5 +165,5 @@ if [[ $missing_steps ]]; then
 elif grep -q '^[^#]' tests/everyday/known-failures; then
     fail "all steps have passed, but tests/everyday/known-failures has entries; fix them first"
 else
-    echo "Commit ${commit:0:8} has passed. Read $logs/vs-*.log before you tag it."
+    echo "Commit ${commit:0:8} has passed. Read $logs/vs-previous.log before you tag it."
 fi

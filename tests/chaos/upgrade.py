@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""A rolling upgrade under load: workers go through the given programs while the broker restarts.
+"""A rolling upgrade under load: the newest workers replace the previous release's while the broker restarts.
 
 Tasks are published in rounds, and each replacement or restart happens in the middle of one. By the handlers' ledger,
 no task may be lost or start early. The newest workers may repeat only tasks of a round with a restart, and their
@@ -23,6 +23,7 @@ from harness.process import Process, Tail, figures  # noqa: E402
 
 QUEUE = "upgrade"
 WORKER_COUNT = 2
+PREVIOUS, NEWEST = 1, 2  # generations of the program
 ROUND_SIZE_MAX = 20_000
 ROUND_PATIENCE_S = 300  # a retry that is due during a restart can be hidden for three minutes
 GROWTH_MAX = {"rss_kb": 4096, "fds": 2, "channels": 4}  # summed over workers, with room for second connections
@@ -44,8 +45,8 @@ for line in sys.stdin:
 class RunLedger:
     """Keeps three bytes for each task, so that it can hold millions."""
 
-    def __init__(self, path, newest):
-        self.path, self.tail, self.newest = path, Tail(path), newest
+    def __init__(self, path):
+        self.path, self.tail = path, Tail(path)
         # By exit status and task: the generation of the worker that last ran that attempt, or 0.
         self.run_by = {0: bytearray(), 75: bytearray()}
         self.may_repeat = bytearray()
@@ -65,19 +66,19 @@ class RunLedger:
             self.runs[generation] += 1
             if earlier := self.run_by[status][number]:
                 self.repeats[earlier] += 1  # the earlier worker did not settle the task
-                assert earlier != self.newest or self.may_repeat[number], f"task {number} ran twice without a restart"
+                assert earlier == PREVIOUS or self.may_repeat[number], f"task {number} ran twice without a restart"
             self.run_by[status][number] = generation
         return 0 not in self.run_by[0]
 
 
 class Upgrade:
-    def __init__(self, programs, broker, folder, cleanup):
-        self.programs = dict(enumerate(programs, 1))  # by generation
+    def __init__(self, previous, newest, broker, folder, cleanup):
+        self.programs = {PREVIOUS: previous, NEWEST: newest}
         self.broker, self.folder, self.cleanup = broker, folder, cleanup
-        self.ledger = RunLedger(os.path.join(folder, "ledger"), len(programs))
-        self.generation = 1  # the generation that producers use
-        self.finish(self.start(1, "producer", "--create", QUEUE))
-        self.workers = [self.start_worker(1) for _ in range(WORKER_COUNT)]
+        self.ledger = RunLedger(os.path.join(folder, "ledger"))
+        self.generation = PREVIOUS  # the generation that producers use
+        self.finish(self.start(PREVIOUS, "producer", "--create", QUEUE))
+        self.workers = [self.start_worker(PREVIOUS) for _ in range(WORKER_COUNT)]
 
     def start(self, generation, subcommand, *arguments, with_input=False):
         command = [self.programs[generation], subcommand, "--url", self.broker.url, *arguments]
@@ -95,22 +96,21 @@ class Upgrade:
                           "--retry", "1s", QUEUE, "--", sys.executable, "-c", HANDLER, self.ledger.path,
                           str(generation))
 
-    def replace(self, index, generation):
+    def replace(self, index):
         self.workers[index].popen.terminate()
         self.finish(self.workers[index], (0, 75))  # 75: the worker has requeued tasks
-        self.workers[index] = self.start_worker(generation)
-        self.generation = generation
+        self.workers[index] = self.start_worker(NEWEST)
+        self.generation = NEWEST
 
     def restart(self):
         self.broker.do("restart")
 
     def steps(self):
-        """The broker restarts once under each mixture of two generations."""
-        for generation in list(self.programs)[1:]:
-            for index in range(WORKER_COUNT):
-                yield functools.update_wrapper(functools.partial(self.replace, index, generation), self.replace)
-                if index == 0:
-                    yield self.restart
+        """The broker restarts once while both generations work."""
+        for index in range(WORKER_COUNT):
+            yield functools.update_wrapper(functools.partial(self.replace, index), self.replace)
+            if index == 0:
+                yield self.restart
 
     def run_round(self, size, step):
         plain, waiting = (self.start(self.generation, "producer", "--jsonl", "--reconnect", "5m", *options, QUEUE,
@@ -188,7 +188,7 @@ def check_flat(samples):
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("broker_sh")
-    parser.add_argument("earlier", nargs="+", help="taskwire programs from 0.2.1 on, the oldest first")
+    parser.add_argument("previous", help="the taskwire program of the previous release")
     parser.add_argument("newest")
     parser.add_argument("--tasks", type=int, default=10_000, metavar="N", help="at least so many (default: 10000)")
     options = parser.parse_args()
@@ -197,7 +197,7 @@ def main():
     Broker.script = options.broker_sh
     with tempfile.TemporaryDirectory() as folder, own_broker() as broker, contextlib.ExitStack() as cleanup:
         with broker.described_on_failure():
-            Upgrade([*options.earlier, options.newest], broker, folder, cleanup).run(options.tasks)
+            Upgrade(options.previous, options.newest, broker, folder, cleanup).run(options.tasks)
 
 
 if __name__ == "__main__":

@@ -64,9 +64,9 @@ async def drain(trial, rows):
 
 
 async def results(trial, numbers):
-    """The tasks keep their slots until the reply queue is back. 0.4.0 needs an option to wait for that long."""
+    """The tasks keep their slots until the reply queue is back."""
     await trial.run("producer", "--create", numbers)
-    workers = await trial.workers(numbers, "-j", 2, "--reply", earlier_options=("--reply-timeout", "5m"))
+    workers = await trial.workers(numbers, "-j", 2, "--reply")
     names = trial.new_tasks(numbers, *plain(4), *["held"] * 2 * len(workers), "flaky", *plain(20))
     producer = await trial.start("producer", "--wait", "--keep-order", numbers, lines=names)
     await trial.until(lambda: len(tasks_on(trial, *workers)) == 2 * len(workers), "all slots to be busy")
@@ -136,16 +136,15 @@ async def shared_jobs(trial, backups):
 
 
 async def await_right_status(trial, queue, workers):
-    """Returns the status. A worker of the earlier program need not answer."""
-    alive = {each.popen.pid for each in workers}
-    required = {each.popen.pid for each in workers[:2]}
+    """Returns the status once it lists exactly these workers."""
+    alive = sorted(each.popen.pid for each in workers)
     while trial.time_left() > 0:
         status = await trial.start("status", "--json", queue)
         await trial.join(status)
         if status.status == 0:
             found = json.loads(status.stdout())
             listed = [each["pid"] for each in found["workers"] or ()]
-            if found["ready"] is not None and required <= set(listed) <= alive and len(set(listed)) == len(listed):
+            if found["ready"] is not None and sorted(listed) == alive:
                 return found
         await asyncio.sleep(1)
     trial.give_up("status to be right")
@@ -167,7 +166,7 @@ async def operator(trial, mails):
     await trial.cancel(mails, unwanted, ids[unwanted])
     trial.expect("exit status of wait while a task runs", wait.status, None)
     await trial.complete_tasks()
-    if trial.outage.fault.is_orderly and not trial.earlier_program:  # otherwise a consumer does not answer
+    if trial.outage.fault.is_orderly:  # otherwise a consumer does not answer
         await trial.join(wait)
     await trial.regain_node()
 

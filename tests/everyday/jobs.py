@@ -24,9 +24,7 @@ class Job:
     steps: typing.Callable
     is_ordered: bool = False  # the tasks of each queue start in the order of their publishing
     is_backlog: bool = False  # one slot takes one ready task after another, so its pace has a budget
-    since: tuple = ()  # the first version that has its options
     topology_options: tuple = ()
-    environment: dict = dataclasses.field(default_factory=dict)  # options that earlier releases may ignore
     messages: tuple = ()  # patterns of the warnings that the manual announces for it
 
     def __post_init__(self):
@@ -196,7 +194,7 @@ async def full_batch(trial, rows):
     await share_a_full_batch(trial, [rows])
 
 
-@job(since=(0, 4))
+@job()
 async def polled_batch(trial, rows):
     await share_a_full_batch(trial, [rows], "--poll")
 
@@ -206,7 +204,7 @@ async def full_batch_of_queues(trial, rows, events):
     await share_a_full_batch(trial, [rows, events])
 
 
-@job(since=(0, 3), topology_options=("--shared-jobs", "3"))
+@job(topology_options=("--shared-jobs", "3"))
 async def shared_jobs(trial, backups):
     workers = [await trial.worker(backups, "-j", 2, "--shared-jobs", 3) for _ in range(2)]
     await trial.publish(backups, *["held"] * 4, *plain(4))
@@ -215,7 +213,7 @@ async def shared_jobs(trial, backups):
     await trial.finish(*workers)
 
 
-@job(since=(0, 3), topology_options=("--shared-rate", "5/s"))
+@job(topology_options=("--shared-rate", "5/s"))
 async def shared_rate(trial, lookups):
     workers = [await trial.worker(lookups, "-j", 2, "--shared-rate", "5/s") for _ in range(2)]
     started = time.monotonic()
@@ -268,7 +266,7 @@ async def spreadsheet(trial, labels):
 
 # cron.md
 
-@job(is_ordered=True, since=(0, 3), topology_options=("--schedule",))
+@job(is_ordered=True, topology_options=("--schedule",))
 async def schedule(trial, reports):
     worker = await trial.worker(reports, command=("sh", "-c", 'exec "$0" name "$TASK_SCHEDULED_AT"', TASK_SH))
     schedulers = []
@@ -287,9 +285,9 @@ async def schedule(trial, reports):
 
 # operating.md
 
-@job(environment={"TASKWIRE_ORDINARY_QUEUES": "true"})
+@job()
 async def incident(trial, mails, later):
-    worker = await trial.worker(mails)
+    worker = await trial.worker(mails, "--ordinary-queues")
     broken = await trial.publish(mails, "broken", "broken")
     await trial.settle()
     await trial.run("pause", mails)
@@ -306,7 +304,7 @@ async def incident(trial, mails, later):
     trial.expect("attempts before the resume", len(trial.attempts), len(broken))
     await trial.run("resume", mails)
     await trial.finish(worker)
-    await trial.drain(later)
+    await trial.drain(later, "--ordinary-queues")
 
 
 @job()
@@ -319,7 +317,7 @@ async def status(trial, mails):
     await trial.finish(*workers)
 
 
-@job(since=(0, 3))
+@job()
 async def wait_and_delete(trial, resize):
     worker = await trial.worker(resize)
     await trial.publish(resize, *plain(3), "flaky")

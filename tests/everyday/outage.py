@@ -70,16 +70,16 @@ class ClusterTrial(Trial):
 
     # The steps of a job.
 
-    async def workers(self, queue, *options, earlier_options=(), **more):
+    async def workers(self, queue, *options, **more):
         """Returns a worker on the node that will be lost, followed by the other workers."""
         return [await self.worker(queue, *options, **more),
-                *await self.other_workers(queue, *options, earlier_options=earlier_options, **more)]
+                *await self.other_workers(queue, *options, **more)]
 
-    async def other_workers(self, queue, *options, earlier_options=(), **more):
+    async def other_workers(self, queue, *options, **more):
         """Returns a worker on a node that survives, followed by any worker of the earlier program."""
         workers = [await self.worker(queue, *options, node=1, **more)]
         if self.earlier_program:
-            workers.append(await self.worker(queue, *options, *earlier_options, program=self.earlier_program, **more))
+            workers.append(await self.worker(queue, *options, program=self.earlier_program, **more))
         return workers
 
     async def lose_node(self, *exposed_queues):

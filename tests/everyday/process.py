@@ -59,7 +59,7 @@ class Process:
         environment = {
             "PATH": os.environ["PATH"], "AMQP_URL": url,
             "WORKER_NUMBER": str(self.number), "NOTIFY_SOCKET": str(self.path("notify")), "TASKWIRE_COLOR": "always",
-            **self.trial.environment, **self.trial.site.environment, **self.trial.job.environment}
+            **self.trial.environment, **self.trial.site.environment}
         self.path("in").write_text("".join(f"{each}\n" for each in lines or ()))
         started = time.monotonic()
         with self.path("in").open() as source, self.path("out").open("w") as out, self.path("err").open("w") as err:

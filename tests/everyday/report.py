@@ -37,7 +37,7 @@ def print_processes(trial):
 
 
 def print_table(results, jobs, sites, known_failures):
-    """A cell has the numbers of new and known failed checks, or `-` if the program is too old for the job."""
+    """A cell has the numbers of new and known failed checks."""
     cells = {}
     for trial, findings in results.items():
         new, known = split_findings(trial, findings, known_failures)
@@ -48,7 +48,7 @@ def print_table(results, jobs, sites, known_failures):
             verdict.append("refused")
         cells[trial.job.name, trial.site.name] = ", ".join(verdict) or "ok"
     rows = [["", *(site.name for site in sites)]]
-    rows += [[job.name, *(cells.get((job.name, site.name), "-") for site in sites)] for job in jobs]
+    rows += [[job.name, *(cells[job.name, site.name] for site in sites)] for job in jobs]
     print_rows(rows)
 
 

@@ -86,8 +86,7 @@ def run_jobs(program, version, folder, options, known):
         admins = start_sites(sites, cleanup)
         print("== taskwire {}.{}.{} on RabbitMQ {}.{}: {}".format(*version, *admins[0].version, program), flush=True)
         trials = [Trial(program, job, site, admin, folder / f"{job.name}@{site.name}")
-                  for job in jobs if job.since <= version
-                  for site, admin in zip(sites, admins)]
+                  for job in jobs for site, admin in zip(sites, admins)]
         asyncio.run(execute(trials, options.parallel))
     if options.verbose:
         for trial in trials:

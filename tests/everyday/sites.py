@@ -21,7 +21,7 @@ class Site:
     refusals: tuple = ()  # patterns of the errors with which a command may end the job there
 
 
-def printed_today(trial):
+def printed_topology(trial):
     script = subprocess.check_output([trial.program, "topology", "--url", trial.admin.url("guest"), "--print", "ctl",
                                       *trial.queues, *trial.job.topology_options], text=True, timeout=120)
     definitions = re.search(r"(?ms)<<'END'$(.*)^END$", script)[1]
@@ -29,33 +29,12 @@ def printed_today(trial):
     return json.loads(definitions)["queues"], permissions
 
 
-def printed_by_0_2_1(trial):
-    """A site that was set up with that release keeps these queues and permissions, so do not update them."""
-    def quorum_queue(name, dead_letter_queue, arguments):
-        return {"name": name, "vhost": trial.site.name, "durable": True, "auto_delete": False, "arguments": {
-            "x-queue-type": "quorum", "x-dead-letter-exchange": "", "x-dead-letter-routing-key": dead_letter_queue,
-            "x-dead-letter-strategy": "at-least-once", "x-overflow": "reject-publish", **arguments}}
-
-    no_delivery_limit = {"x-delivery-limit": -1} if trial.admin.version >= (4, 0) else {}
-    queues, configure, read = [], [], []
-    for work in trial.queues:
-        queues += [quorum_queue(work, f"{work}.failed", {}),
-                   quorum_queue(f"{work}.failed", f"{work}.failed.dropped", no_delivery_limit)]
-        queues += [quorum_queue(f"{work}.retry.{ms}", work, {"x-message-ttl": ms})
-                   for ms in (1_000, 10_000, 60_000, 600_000, 3_600_000, 21_600_000, 86_400_000)]
-        configure.append(rf"^{work}\.((lease|reply)\..+|roll-call|paused)$")
-        read.append(rf"^({work}|{work}\.failed|{work}\.((retry|lease|reply)\..+|roll-call))$")
-    return queues, ["|".join(configure), r"^amq\.default$", "|".join(read)]
-
-
 UNKNOWN_TRAITS = r"cannot read the properties"  # scheduling.md, "Special queues"
 FIRST_START = r"\.schedule' holds no state"  # cron.md, "As a service"
 
 SITES = [
     Site("open"),
-    Site("restricted", topology=printed_today, messages=(UNKNOWN_TRAITS, FIRST_START)),
-    Site("restricted-0.2.1", topology=printed_by_0_2_1, messages=(UNKNOWN_TRAITS,),
-         refusals=(r"permission.*\.(schedule|shared-)",)),
+    Site("restricted", topology=printed_topology, messages=(UNKNOWN_TRAITS, FIRST_START)),
     Site("hosted", conf="max_message_size = 524288", user_limits={"max-channels": 20},
          policy={"dead-letter-exchange": "amq.fanout", "max-length": 10_000, "message-ttl": 28 * 86_400_000}),
     Site("remote", round_trip_s=0.04),
