@@ -140,7 +140,7 @@ TEST_CASE("a moved-from delivery shows the bytes of its new owner") {
     auto message = delivery_with({.type = "order"}, "body");
     const auto& source = message;
     const auto owner = std::move(message);
-    CHECK(source.body() == "body");
+    CHECK(source.body() == "body"); // NOLINT(clang-analyzer-cplusplus.Move)
     CHECK(source.routing_key() == "key");
     CHECK(source.properties() == owner.properties());
 }
