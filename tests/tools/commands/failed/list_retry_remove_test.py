@@ -73,7 +73,7 @@ class Looking(FailedCase):
         self.publish(b"two", message_id="second-2")
         self.work("--exit-when-empty", "--retry", "none", self.queue, "--shell",
                   "echo no paper >&2; exit ${#TASK_ID}", expect=1)
-        out, err = self.run_failed()
+        out, err = self.run_failed("ls")
         headings, first, second = out.decode().splitlines()
         self.assertEqual(headings.split(), ["ID", "FAILED", "TRIES", "EXIT", "SIZE", "BODY", "ERROR"])
         self.assertRegex(first, r"^first-1 +\d{4}-\d\d-\d\d \d\d:\d\d:\d\d +1 +7  6 bytes  "
