@@ -35,7 +35,7 @@ command_help help_text() {
             {"1",
              "Some tasks were returned, nacked or refused, or failed permanently under --wait."},
             {"64", "The command line or the configuration is invalid."},
-            {"65", "The input of --jsonl, --csv or --records is invalid."},
+            {"65", "A line, row or record of the input is invalid."},
             {"66", "An input file cannot be read."},
             {"69", "The broker is unreachable."},
             {"75", "The outcome of some tasks is unknown, results of --wait are missing, or some "

@@ -14,6 +14,8 @@ namespace taskwire::tools {
 namespace {
 
 constexpr char invalid_utf8 = '\xff';
+/// A line feed in the wrong byte order. Unicode has no such character.
+constexpr char32_t swapped_line_feed = 0x0a00;
 
 /// The characters for the bytes 0x80 to 0x9f. All other bytes mean the same as in Latin-1.
 /// Source: WHATWG Encoding Standard.
@@ -54,6 +56,10 @@ void text_decoder::decode_utf16(bool is_last) {
     };
     std::size_t offset = 0;
     for (; offset + 2 <= undecoded_.size(); offset += 2) {
+        if (unit_at(offset) == swapped_line_feed) {
+            text_ += '\0'; // the readers refuse that, and name both byte orders
+            continue;
+        }
         const bool is_pair = is_high_surrogate(unit_at(offset));
         if (is_pair && offset + 4 > undecoded_.size())
             break;

@@ -55,8 +55,13 @@ void input_reader::read_plain(std::string_view chunk, bool is_last) {
     if (is_last)
         plain_.finish();
     batch_.fault = plain_.check_text();
-    if (batch_.fault)
+    if (batch_.fault) {
+        // --rejects saves whole lines. A final NUL belongs to a line end, and starts no line.
+        const std::string_view text = plain_.held();
+        const bool has_last_line = is_last && !text.ends_with('\0');
+        batch_.unparsed = has_last_line ? text : text.substr(0, text.rfind('\n') + 1);
         return;
+    }
     while (auto found = plain_.next()) {
         if (options_.records.cut == framing::lines)
             found->fault = check_nul(found->body);

@@ -48,7 +48,8 @@ struct input_fault {
 inline constexpr std::string_view nul_problem = "the input contains a NUL byte";
 inline constexpr std::string_view nul_remedy =
     "if it is UTF-16, convert it with iconv, or give --csv or --records with --encoding utf-16le "
-    R"(or utf-16be; if it comes from -print0, give -0; for binary lines, give -d '\n')";
+    "or utf-16be; if it comes from -print0, give -0; otherwise remove the byte, or give "
+    R"(-d '\n' for plain binary lines)";
 
 /// Returns the fault of a record whose source contains a NUL byte, or else "".
 inline std::string check_nul(std::string_view source) {

@@ -44,6 +44,8 @@ class record_splitter {
     /// finds a fault only while no record has been taken.
     std::optional<input_fault> check_text() const;
 
+    /// The input that no record has taken yet.
+    std::string_view held() const { return std::string_view(buffer_).substr(begin_); }
     /// Bytes held: stop feeding while it is large and next() still returns records.
     std::size_t buffered() const { return buffer_.size() - begin_; }
 

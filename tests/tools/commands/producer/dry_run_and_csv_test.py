@@ -75,6 +75,9 @@ class DryRun(unittest.TestCase):
                 out, err = dry_run(text.encode(encoding), option, expect=65)
                 self.assertEqual(out, b"")
                 self.assertRegex(err, "(?s)NUL byte.*UTF-16.*--encoding.*-print0")
+        for encoding, wrong in (("utf-16-be", "utf-16"), ("utf-16-le", "utf-16be")):
+            _, err = dry_run(table.encode(encoding), "--csv", "--encoding", wrong, expect=65)
+            self.assertIn("utf-16le or utf-16be", err)
         self.assertEqual(objects("a\n5 € für\n".encode("cp1252"), "--csv", "--encoding", "CP1252"), [{"a": "5 € für"}])
 
     def test_bad_rows_are_named_and_the_others_shown(self):

@@ -171,6 +171,15 @@ class ProducerTest(unittest.TestCase):
                 self.assertEqual(producer("-w", self.queue, stdin=text).code, 0)
                 self.assertEqual(self.bodies(), [text])
 
+    def test_lines_that_are_refused_whole_are_saved(self):
+        self.declare()
+        for text in (b"one\0x\ntwo\nthree\n", b"one\0x\ntwo\nthree"):
+            with self.subTest(text), tempfile.TemporaryDirectory() as folder:
+                done = producer(self.queue, "--rejects", folder + "/left", stdin=text)
+                self.assertEqual((done.code, self.count()), (64, 0), done.stderr)
+                with open(folder + "/left", "rb") as left:
+                    self.assertEqual(left.read(), b"one\0x\ntwo\nthree\n")
+
     def test_the_first_line_with_cr_gets_a_warning(self):
         self.declare()
         lines = [b"one", b"two\rthree", b"four\rfive"]
