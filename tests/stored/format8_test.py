@@ -138,11 +138,17 @@ class WaitingTasks(Format8Case):
         self.waiting = self.declare_waiting(f"{self.queue}.retry.{HOUR_MS}", HOUR_MS)
 
     def test_delayed(self):
-        longest = self.declare_waiting(self.queue + ".retry.86400000", 86_400_000)
         self.leave_counted(self.waiting, "delayed", {"task-not-before": 1799122009618, "x-death-due-in": 1_800_000})
+        self.assert_has({"ready": 0, "waiting": 1}, self.status())
+        self.taskwire("move", "--unchecked", self.waiting, self.queue)
+        properties, body = self.next_message(self.queue)
+        self.assertEqual((b"delayed", 1799122009618), (body, properties.headers["task-not-before"]))
+
+    def test_delayed_beyond_the_longest_retry_queue(self):
+        longest = self.declare_waiting(self.queue + ".retry.86400000", 86_400_000)
         self.leave_counted(longest, "at", {"task-not-before": 4102444800000}, message_id="at")
-        self.assertCountEqual([f"{ID}\tdelayed\t{self.waiting}", f"at\tdelayed\t{longest}"],
-                              self.taskwire("cancel", "--dry-run", "--match", "*", self.queue)[0].splitlines())
+        self.assertEqual(f"at\tdelayed\t{longest}\n",
+                         self.taskwire("cancel", "--dry-run", "--match", "*", self.queue)[0])
 
     def assert_is_retried(self, headers, **properties):
         self.leave_counted(self.waiting, "retried", {"task-attempt": 1, **FAILURE, **self.origin, **headers},
