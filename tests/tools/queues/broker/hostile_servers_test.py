@@ -31,7 +31,7 @@ class Ending:
         began = time.monotonic()
         environment = {**os.environ, "TASKWIRE_RECONNECT": "no", "TERM": "xterm"}
         with tempfile.TemporaryFile() as output, tempfile.TemporaryFile() as errors:
-            process = subprocess.Popen([command[0], "-u", server.url, *command[1:]], stdout=output,
+            process = subprocess.Popen([*command[:2], "-u", server.url, *command[2:]], stdout=output,
                                        stderr=errors, stdin=subprocess.DEVNULL, env=environment)
             guard = threading.Timer(PATIENCE_S, process.kill)
             guard.start()
@@ -72,7 +72,7 @@ class Hostile(HostileCase):
                       b"AMQP\x00\x01\x00\x00", RUDE, bytes(100_000), b"\x01\x00\x00\xff\xff\xff\xff",
                       b"\x01\x00\x00\x00\x00\x00\x00\x00"):
             for command in (PRODUCE, WORK):
-                with self.subTest(first=first[:20], tool=command[0]):
+                with self.subTest(first=first[:20], tool=command[1]):
                     ending = self.judge(Ending(command, Server(first=first, then_silent=True)), 69)
                     tls_alert = first.startswith(b"\x15")
                     self.assertIn("speaks TLS only" if tls_alert else "does not speak AMQP 0-9-1",
@@ -95,10 +95,10 @@ class Hostile(HostileCase):
 
     def test_a_password_is_in_no_process_list(self):
         for command, option in itertools.product((PRODUCE, WORK), ("-u URL", "-uURL", "--url=URL")):
-            with self.subTest(tool=command[0], option=option):
+            with self.subTest(tool=command[1], option=option):
                 server = Server(first=b"", then_silent=True)
                 options = option.replace("URL", server.url).split()
-                process = subprocess.Popen([command[0], *options, *command[1:]])
+                process = subprocess.Popen([*command[:2], *options, *command[2:]])
                 self.addCleanup(process.wait)
                 self.addCleanup(process.kill)
                 self.assertTrue(server.greeted.wait(PATIENCE_S))
@@ -115,7 +115,7 @@ class Hostile(HostileCase):
         for which, codes in refusals.items():
             for code, status in codes:
                 for command in (PRODUCE, WORK):
-                    with self.subTest(which=which, code=code, tool=command[0]):
+                    with self.subTest(which=which, code=code, tool=command[1]):
                         said = {which: lambda channel, code=code: closing(CLOSE, 0, code, RUDE)}
                         self.judge(Ending(command, Server(said)), status)
 
@@ -123,7 +123,7 @@ class Hostile(HostileCase):
         for code, status in ((403, 77), (405, 78), (406, 78), (541, 69)):
             # A 403 does not keep the producer from publishing.
             for command in [WORK] if code == 403 else [PRODUCE, WORK]:
-                with self.subTest(code=code, tool=command[0]):
+                with self.subTest(code=code, tool=command[1]):
                     text = b"inequivalent arg for queue '" + RUDE + b"' in vhost '/'"
                     refused = lambda channel, code=code: closing(CHANNEL_CLOSE, channel, code, text)
                     # The worker consumes all the same where it may not ask for the queue.
