@@ -24,7 +24,7 @@ publish_outcome not_sent(errc code, std::string text) {
 } // namespace
 
 /// Each reply in flight has its own channel. If the broker refuses a reply and closes that channel,
-/// no other reply is lost.
+/// no other reply is lost. A reply is not mandatory, so a caller that has gone causes no requeue.
 publish_outcome consumer::state::publish_reply(std::string_view address,
                                                const spec::basic::properties& properties,
                                                body_view body, timeout within) {
@@ -44,7 +44,8 @@ publish_outcome consumer::state::publish_reply(std::string_view address,
             throw;
         return not_sent(errc::request_timed_out, fault.what());
     }
-    auto outcome = channel.publish({.routing_key = address}, properties, body, within);
+    auto outcome =
+        channel.publish({.routing_key = address, .mandatory = false}, properties, body, within);
     const detail::shared_loop::visit locked{context->loop};
     idle_publishers.push_back(std::move(channel));
     return outcome;

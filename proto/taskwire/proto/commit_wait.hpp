@@ -38,7 +38,7 @@ class commit_wait {
         check_at_ = never;
         is_checking_ = true;
         checked_at_ = now;
-        return {.queue = queue_, .passive = true};
+        return {.queue = queue_, .passive = true, .durable = false};
     }
     void on_answer(const spec::queue::declare_ok& counts, time_point now) {
         const bool is_from_leader = counts.message_count > 0 || now - checked_at_ < leader_timeout;

@@ -19,6 +19,7 @@ producer_lane::producer_lane(const strand& executor, load& all, std::size_t numb
       changed_(executor),
       body_(all.options.size, 'x') {
     method_.routing_key = all_.queue;
+    method_.mandatory = false;
     if (!all_.options.transient)
         properties_.delivery_mode = persistent;
 }

@@ -42,7 +42,8 @@ bool publish_target::needs_set_up() const {
 asio::awaitable<bool> publish_target::is_found_by(publisher opened) const {
     try {
         if (options_.exchange) {
-            const spec::exchange::declare exchange{.exchange = *options_.exchange, .passive = true};
+            const spec::exchange::declare exchange{
+                .exchange = *options_.exchange, .passive = true, .durable = false};
             co_await opened.request(exchange);
         } else {
             co_await read_queue_counts(opened, options_.queue);

@@ -10,7 +10,8 @@ asio::awaitable<bool> read_pause(side_channel channel, std::string queue) {
     if (marker.size() > short_string_size_max)
         co_return false;
     try {
-        const spec::exchange::declare question{.exchange = marker, .passive = true};
+        const spec::exchange::declare question{
+            .exchange = marker, .passive = true, .durable = false};
         co_await channel.request(question);
     } catch (const error& fault) {
         if (fault.code() != reply_code::not_found)

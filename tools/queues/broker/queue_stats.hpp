@@ -17,7 +17,7 @@ namespace taskwire::tools {
 /// such as 404, also closes the channel.
 template <class Channel>
 asio::awaitable<queue_counts> read_queue_counts(Channel& channel, std::string queue) {
-    const spec::queue::declare question{.queue = queue, .passive = true};
+    const spec::queue::declare question{.queue = queue, .passive = true, .durable = false};
     const auto answer = co_await channel.request(question);
     co_return queue_counts{.ready = answer->message_count, .consumers = answer->consumer_count};
 }

@@ -120,7 +120,7 @@ asio::awaitable<std::optional<bool>> is_stream(client on, std::string queue,
 
 asio::awaitable<bool> exchange_may_exist(client on, std::string exchange) {
     const channel temporary = co_await on.open_channel();
-    const spec::exchange::declare question{.exchange = exchange, .passive = true};
+    const spec::exchange::declare question{.exchange = exchange, .passive = true, .durable = false};
     try {
         co_await temporary.request(question);
     } catch (const error& fault) {
@@ -189,7 +189,8 @@ asio::awaitable<void> create_failed_queue(client on, std::string failed_queue) {
 
 asio::awaitable<void> require_exchanges(client on, std::vector<binding> bindings) {
     for (const binding& each : bindings) {
-        const spec::exchange::declare question{.exchange = each.exchange, .passive = true};
+        const spec::exchange::declare question{
+            .exchange = each.exchange, .passive = true, .durable = false};
         try {
             co_await on.request(question);
         } catch (const error& fault) {

@@ -86,7 +86,7 @@ asio::awaitable<std::uint32_t> side_channel::count_by_leader(std::string queue) 
 asio::awaitable<void> side_channel::publish(std::string_view queue,
                                             spec::basic::properties properties,
                                             std::string_view body) const {
-    const spec::basic::publish method{.routing_key = queue};
+    const spec::basic::publish method{.routing_key = queue, .mandatory = false};
     if (own_channel_.handle)
         co_await own_channel_.handle.publish(method, properties, body);
     else

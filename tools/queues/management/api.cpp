@@ -217,8 +217,10 @@ asio::awaitable<std::optional<std::uint64_t>> api::queue_limit() {
 asio::awaitable<bool> api::prove_identity(control_channel& control, std::string work_queue) {
     uuid_source ids;
     const planned_queue marker = plan_reply_queue(work_queue, ids.next());
-    const spec::queue::declare creation{
-        .queue = marker.name(), .exclusive = true, .arguments = marker.arguments().view()};
+    const spec::queue::declare creation{.queue = marker.name(),
+                                        .durable = false,
+                                        .exclusive = true,
+                                        .arguments = marker.arguments().view()};
     try {
         co_await control.request(creation);
     } catch (const error&) { // a permission, a limit of queues, or a ban on classic queues

@@ -62,7 +62,8 @@ roll_call_locator::ask_usual_queue(std::string queue, std::chrono::milliseconds 
     std::optional<error> outage;
     try {
         const side_channel channel(control_);
-        const timed_declare question{{.queue = site.address, .passive = true}, limit};
+        const timed_declare question{{.queue = site.address, .passive = true, .durable = false},
+                                     limit};
         if (site.address.size() <= short_string_size_max) {
             const auto answer = co_await channel.request(question);
             site.listener_count = answer->consumer_count;

@@ -302,9 +302,9 @@ void reply_queues::check_drained(std::function<void(bool)> done) {
             totals->done(totals->is_drained);
     };
     for (const entry_ptr& each : checked_queues)
-        each->channel->request(
-            proto::encode_method(spec::queue::declare{.queue = each->name, .passive = true}), 0,
-            count);
+        each->channel->request(proto::encode_method(spec::queue::declare{
+                                   .queue = each->name, .passive = true, .durable = false}),
+                               0, count);
 }
 
 // --- deleting

@@ -79,9 +79,9 @@ void work_queue_core::expire(task_map::iterator late) {
     const bool is_confirmed = late->second.arrived == arrival::confirmed;
     if (is_confirmed && overdue_.empty()) {
         check_deadline_ = now() + queue_check_timeout;
-        send_request(
-            proto::encode_method(spec::queue::declare{.queue = topology_.queue(), .passive = true}),
-            deferred(&work_queue_core::on_queue_checked));
+        send_request(proto::encode_method(spec::queue::declare{
+                         .queue = topology_.queue(), .passive = true, .durable = false}),
+                     deferred(&work_queue_core::on_queue_checked));
     }
     if (is_confirmed && late->second.deadline < check_deadline_) {
         overdue_.push_back(late->first);

@@ -21,7 +21,8 @@ failure publish_reply(channel_core& channel, const delivery& task, response answ
     const auto request_properties = task.properties();
     if (!request_properties.reply_to)
         return {};
-    const spec::basic::publish method{.routing_key = *request_properties.reply_to};
+    const spec::basic::publish method{.routing_key = *request_properties.reply_to,
+                                      .mandatory = false};
     spec::basic::properties properties{.correlation_id = request_properties.correlation_id};
     if (!answer.content_type.empty())
         properties.content_type = answer.content_type;

@@ -129,8 +129,8 @@ void client_core::execute(const restoration_action::start_consumer& action) {
     if (action.is_new)
         return start_new_consumer(core, channel, operation, std::move(done));
     if (action.awaits_queue)
-        channel->request(proto::encode_method(
-                             spec::queue::declare{.queue = core->queue_name(), .passive = true}),
+        channel->request(proto::encode_method(spec::queue::declare{
+                             .queue = core->queue_name(), .passive = true, .durable = false}),
                          0, [](const failure&, const proto::event::reply*) {});
     core->start(channel, operation, std::move(done));
 }

@@ -56,8 +56,8 @@ void restoration::send_step(proto::channel_id channel, time_point now) {
         topology_.unguarded_exchange().empty() ? std::nullopt : former_queues_.next(now);
     if (former_queue) {
         step_ = {.channel = channel, .no_wait_queue = *former_queue, .is_check = true};
-        method =
-            proto::encode_method(spec::queue::declare{.queue = *former_queue, .passive = true});
+        method = proto::encode_method(
+            spec::queue::declare{.queue = *former_queue, .passive = true, .durable = false});
     } else if (method->id == spec::queue::declare::id) {
         const auto declaration = proto::decoded<spec::queue::declare>(method->arguments);
         if (may_be_silent(declaration) && silence_ == silence::none)
