@@ -16,6 +16,15 @@ constexpr std::array<std::string_view, 10> taken_names{
     "id",          "name",    "has_content", "synchronous", "from_client",
     "from_server", "replies", "fields",      "self",        "visit"};
 
+/// The flags that are set unless a program clears them, because a message can be lost without them.
+constexpr std::array<std::string_view, 3> flags_set_by_default{
+    "basic.publish.mandatory", "exchange.declare.durable", "queue.declare.durable"};
+
+std::string initialiser(const protocol_class& c, const method& m, const field& f) {
+    const auto path = c.name + "." + m.name + "." + f.name;
+    return std::ranges::count(flags_set_by_default, path) > 0 ? "{true}" : "{}";
+}
+
 /// The C++ name of a member; refuses one that would hide a member that every struct has.
 std::string member_name(const field& f) {
     auto name = cpp_name(f.name);
@@ -160,7 +169,8 @@ std::string emit_method_struct(const protocol_class& c, const method& m, const r
     std::string members;
     for (const auto& f : m.fields)
         if (is_member(f))
-            members += "    " + cpp_type(f.type) + " " + member_name(f) + "{};\n";
+            members +=
+                "    " + cpp_type(f.type) + " " + member_name(f) + initialiser(c, m, f) + ";\n";
     const auto body = emit_fields_body(m, cpp_name(c.name) + "_" + type, rules);
     std::string out = emit_comment(c, m) + "struct " + type + " {\n" + emit_identity(c, m) + "\n";
     out += members.empty() ? "" : members + "\n";

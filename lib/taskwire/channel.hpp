@@ -85,14 +85,16 @@ class channel {
         requires detail::co_await_safe<Method>
     auto send(const Method& method, Token&& token = {}) const;
 
-    /// Publishes without waiting for a confirm; see `publisher` for that. Completes with (error)
-    /// once the message is queued. The arguments need to live only for the call. A body of 16 KiB
-    /// or more given as `std::string&&` is not copied. Of a view of 64 KiB or more, the part that
-    /// the socket takes at once is not copied: on the strand, with a callback, without TLS.
+    /// Publishes without a confirm, and never as `mandatory`; a `publisher` reports both. Completes
+    /// with (error) once the message is queued. The arguments need to live only for the call. A
+    /// body of 16 KiB or more given as `std::string&&` is not copied. Of a view of 64 KiB or more,
+    /// the part that the socket takes at once is not copied: on the strand, with a callback,
+    /// without TLS.
     template <class Body = std::string_view>
     asio::awaitable<void> publish(const spec::basic::publish& method,
                                   const spec::basic::properties& properties, Body&& body) const {
-        return publish_owned({method, properties, detail::offered_body{std::forward<Body>(body)},
+        return publish_owned({detail::without_mandatory(method), properties,
+                              detail::offered_body{std::forward<Body>(body)},
                               handle_.core()->queue().records().bodies});
     }
     template <class Body = std::string_view, class Token = asio::use_awaitable_t<>>
@@ -144,12 +146,14 @@ auto channel::publish(const spec::basic::publish& method, const spec::basic::pro
             return detail::start_here(
                 std::decay_t<Token>{std::forward<Token>(token)}, handle_.core(),
                 [&](detail::channel_core& self, detail::operation_id, auto done) {
-                    done(self.publish({method, properties},
+                    done(self.publish({detail::without_mandatory(method),
+                                       detail::with_delivery_mode(method, properties)},
                                       detail::offered_body{std::forward<Body>(body)})
                              .code);
                 });
     }
-    return publish_owned({method, properties, detail::offered_body{std::forward<Body>(body)},
+    return publish_owned({detail::without_mandatory(method), properties,
+                          detail::offered_body{std::forward<Body>(body)},
                           handle_.core()->queue().records().bodies},
                          std::forward<Token>(token));
 }

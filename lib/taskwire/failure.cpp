@@ -2,6 +2,19 @@
 #include <taskwire/proto/refusal.hpp>
 
 namespace taskwire {
+namespace {
+
+/// What a program can do about the broker's refusal, or "".
+/// *Source*: RabbitMQ, rabbit_misc.erl, equivalence_fail/4.
+const char* remedy_for(const close_reason& refusal) {
+    const bool is_transient =
+        refusal.code == reply_code::precondition_failed &&
+        refusal.text.find("inequivalent arg 'durable'") != std::string::npos &&
+        !refusal.text.ends_with("current is 'true'");
+    return is_transient ? "; to use it as it is, declare it with .durable = false" : "";
+}
+
+} // namespace
 
 std::string describe(const close_reason& reason) {
     if (!reason.code)
@@ -10,7 +23,7 @@ std::string describe(const close_reason& reason) {
         return reason.code.message();
     // The broker's text begins with its code's name already.
     if (reason.by_peer && reason.code.category() == reply_category())
-        return reason.text;
+        return reason.text + remedy_for(reason);
     const auto message = reason.code.message();
     return message == reason.text ? message : message + ": " + reason.text;
 }

@@ -20,8 +20,10 @@ template <class Method>
 struct reply_of;
 } // namespace detail
 
-/// The values of the property `delivery_mode`.
+/// The values of the property `delivery_mode`. A message without one is published as `persistent`.
 namespace delivery_mode {
+/// Publishes the message without this property. The broker treats that as `transient`.
+inline constexpr std::uint8_t omitted = 0;
 inline constexpr std::uint8_t transient = 1;
 inline constexpr std::uint8_t persistent = 2; ///< a durable queue keeps it through a restart
 } // namespace delivery_mode

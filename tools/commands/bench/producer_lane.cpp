@@ -8,7 +8,6 @@ namespace taskwire::tools::bench {
 namespace {
 
 constexpr std::chrono::seconds arrival_timeout{10};
-constexpr std::uint8_t persistent = 2;
 
 } // namespace
 
@@ -20,8 +19,8 @@ producer_lane::producer_lane(const strand& executor, load& all, std::size_t numb
       body_(all.options.size, 'x') {
     method_.routing_key = all_.queue;
     method_.mandatory = false;
-    if (!all_.options.transient)
-        properties_.delivery_mode = persistent;
+    if (all_.options.transient)
+        properties_.delivery_mode = delivery_mode::omitted;
 }
 
 asio::awaitable<void> producer_lane::run(schedule when) {

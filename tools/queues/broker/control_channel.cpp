@@ -17,7 +17,13 @@ namespace {
 constexpr std::chrono::seconds nacking_channel_age_max{5};
 
 spec::basic::publish to_queue(std::string_view name) {
-    return {.routing_key = name, .mandatory = true};
+    return {.routing_key = name};
+}
+
+/// A message without a delivery mode, such as a probe or a task that is moved, gets none.
+spec::basic::properties as_given(spec::basic::properties properties) {
+    properties.delivery_mode = properties.delivery_mode.value_or(delivery_mode::omitted);
+    return properties;
 }
 
 } // namespace
@@ -90,6 +96,7 @@ asio::awaitable<publish_outcome> control_channel::publish(std::string_view queue
     const std::uint64_t used_generation = generation_;
     const spec::basic::publish method = to_queue(queue);
     ++publishing_count_;
+    properties = as_given(properties);
     auto outcome = co_await sender.publish(method, properties, body);
     std::error_code fault = outcome.code();
     if (refused_size(outcome.text())) // requests must wait until the publisher has a new channel
@@ -124,7 +131,7 @@ void control_channel::publish(std::string_view queue, const spec::basic::propert
                               std::string_view body,
                               std::function<void(const publish_outcome&)> done) {
     replaceable_at_ = std::chrono::steady_clock::time_point::max(); // drain() needs this channel
-    publisher_.publish(to_queue(queue), properties, body, std::move(done));
+    publisher_.publish(to_queue(queue), as_given(properties), body, std::move(done));
 }
 
 asio::awaitable<void> control_channel::drain() {

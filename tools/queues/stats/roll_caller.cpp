@@ -80,8 +80,9 @@ void roll_caller::send_questions(roll_call& call, std::chrono::milliseconds time
     };
     for (std::size_t each = 0; rpc_ && each < call.listener_count; ++each) {
         ++open_count_;
-        rpc_.call_within(time_max, {.routing_key = call.address}, {},
-                         std::string_view(call.question), on_answer);
+        rpc_.call_within(time_max, {.routing_key = call.address},
+                         {.delivery_mode = delivery_mode::omitted}, std::string_view(call.question),
+                         on_answer);
     }
 }
 

@@ -1,5 +1,7 @@
 #include <taskwire/detail/consuming/rpc_reply.hpp>
 
+#include <taskwire/detail/session/publish_defaults.hpp>
+
 namespace taskwire::detail {
 
 response error_response(std::string_view text) {
@@ -11,7 +13,7 @@ response error_response(std::string_view text) {
 
 bool is_repeated_direct_request(const delivery& request) {
     return request.redelivered() &&
-           request.properties().reply_to.value_or("").starts_with("amq.rabbitmq.reply-to.");
+           is_direct_reply_address(request.properties().reply_to.value_or(""));
 }
 
 } // namespace taskwire::detail

@@ -97,7 +97,8 @@ void publisher_core::publish(const spec::basic::publish& method,
                              const spec::basic::properties& properties, const offered_body& body,
                              operation_id operation, outcome_callback&& done) {
     if (sends_once() && admits(body.size()))
-        send_once({method, properties}, method.immediate, body, operation, std::move(done));
+        send_once({method, with_delivery_mode(method, properties)}, method.immediate, body,
+                  operation, std::move(done));
     else
         publish({method, properties, body, queue_->records().bodies}, operation, std::move(done));
 }

@@ -10,6 +10,7 @@
 
 #include <taskwire/body_view.hpp>
 #include <taskwire/detail/async/body_pool.hpp>
+#include <taskwire/detail/session/publish_defaults.hpp>
 #include <taskwire/proto/buffers.hpp>
 #include <taskwire/proto/encoded_method.hpp>
 #include <taskwire/proto/message_head.hpp>
@@ -57,11 +58,12 @@ class offered_body {
 class outgoing {
   public:
     outgoing() = default;
-    outgoing(const spec::basic::publish& method, const spec::basic::properties& properties,
+    outgoing(const spec::basic::publish& method, const spec::basic::properties& given_properties,
              offered_body body, const body_pool& pool = {})
         : body_size_(body.size()),
           is_mandatory_(method.mandatory),
           is_immediate_(method.immediate) {
+        const auto properties = with_delivery_mode(method, given_properties);
         const auto method_size = wire::measure(method);
         const auto list_size = wire::measure(properties);
         const auto& faulty = method_size.fault != errc{} ? method_size : list_size;

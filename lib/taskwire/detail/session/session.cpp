@@ -265,6 +265,9 @@ void session::request(proto::channel_id where, proto::encoded_method method, ope
 
 proto::publish_result session::publish(proto::channel_id where, const proto::message_head& head,
                                        const offered_body& body) {
+    if (facts_.counts_direct_replies_as_unroutable && head.is_mandatory() &&
+        is_direct_reply(head.method()))
+        return publish(where, {without_mandatory(head.method()), head.properties()}, body);
     ask_for_turn(); // first: if there is no memory for the message, the turn reports the end
     if (body.is_large())
         return publish_large(where, head, body);
