@@ -25,6 +25,14 @@ std::string initialiser(const protocol_class& c, const method& m, const field& f
     return std::ranges::count(flags_set_by_default, path) > 0 ? "{true}" : "{}";
 }
 
+/// The type of a member that a program fills in; see taskwire/field_types.hpp.
+std::string checked_type(const field& f) {
+    const auto type = cpp_type(f.type);
+    if (f.name == "delivery-mode")
+        return "delivery_mode_value";
+    return type == "std::string_view" ? "text_view" : type;
+}
+
 /// The C++ name of a member; refuses one that would hide a member that every struct has.
 std::string member_name(const field& f) {
     auto name = cpp_name(f.name);
@@ -191,7 +199,7 @@ std::string emit_properties_struct(const protocol_class& c, const rule_book& rul
         const auto name = member_name(property);
         if (name == "class_id")
             throw std::runtime_error(property.where + ": property class-id would hide class_id");
-        members += "    std::optional<" + cpp_type(property.type) + "> " + name + "{};\n";
+        members += "    std::optional<" + checked_type(property) + "> " + name + "{};\n";
         std::vector<std::string> arguments{bit, literal(name), "self." + name};
         if (property.type == "shortstr")
             arguments.push_back("rules::" + rules.rule_of(property, cpp_name(c.name)));

@@ -22,6 +22,17 @@ concept byte_range = !std::convertible_to<Bytes, std::string_view> && requires(B
     requires byte_like<std::remove_cvref_t<decltype(*std::data(bytes))>>;
 };
 
+/// The text of a `char` array ends at its first NUL, or else with the array.
+template <class Text>
+std::string_view text_of(Text&& text) {
+    if constexpr (std::is_bounded_array_v<std::remove_reference_t<Text>>) {
+        const std::string_view whole{std::data(text), std::size(text)};
+        return whole.substr(0, whole.find('\0'));
+    } else {
+        return std::string_view(std::forward<Text>(text));
+    }
+}
+
 } // namespace detail
 
 /// The body of a message to send: text, or a vector, array or span of bytes.
@@ -31,10 +42,11 @@ class TASKWIRE_VIEW body_view {
   public:
     /// An empty body.
     body_view() = default;
-    /// From a string, or anything else that converts to `std::string_view`.
+    /// From a string, or anything else that converts to `std::string_view`. A `char` array ends at
+    /// its first NUL, if it has one.
     template <std::convertible_to<std::string_view> Text>
         requires(!std::same_as<std::remove_cvref_t<Text>, body_view>)
-    body_view(Text&& text) : bytes_(as_view(std::forward<Text>(text))) {}
+    body_view(Text&& text) : bytes_(detail::text_of(std::forward<Text>(text))) {}
     /// From a pointer and a size.
     body_view(const char* text, std::size_t size) : bytes_(text, size) {}
     /// From a pointer to bytes and a size.
@@ -56,8 +68,6 @@ class TASKWIRE_VIEW body_view {
     operator std::string_view() const { return bytes_; }
 
   private:
-    static std::string_view as_view(std::string_view text) { return text; }
-
     std::string_view bytes_;
 };
 

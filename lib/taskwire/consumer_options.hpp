@@ -6,6 +6,7 @@
 #include <string_view>
 
 #include <taskwire/enum_name.hpp>
+#include <taskwire/field_types.hpp>
 #include <taskwire/table.hpp>
 
 namespace taskwire {
@@ -63,7 +64,7 @@ struct consumer_options {
     bool no_local = false;
     /// Empty: the broker names it. When it consumes again on the same channel, "-2" is appended,
     /// then "-3", and so on; a long tag is cut to make room.
-    std::string_view consumer_tag{};
+    text_view consumer_tag{};
     /// x-priority, x-stream-offset, x-consumer-timeout, … After a loss a client's consumer of a
     /// stream goes on behind the last offset up to which it has settled all. If nothing has come
     /// yet and x-stream-offset is "next" or absent, it goes on from the second in which it began,

@@ -39,19 +39,19 @@ class TASKWIRE_OWNER message_properties {
     /// Compares all properties.
     friend bool operator==(const message_properties&, const message_properties&) = default;
 
-    std::optional<std::string> content_type;     ///< a MIME type, such as "application/json"
-    std::optional<std::string> content_encoding; ///< such as "gzip"
-    table headers;                               ///< an empty table is not sent
-    std::optional<std::uint8_t> delivery_mode;   ///< see `taskwire::delivery_mode`
-    std::optional<std::uint8_t> priority;        ///< for a queue with priorities
-    std::optional<std::string> correlation_id;   ///< matches a reply to its request
-    std::optional<std::string> reply_to;         ///< the queue for the reply
-    std::optional<std::string> expiration;       ///< the time to live in milliseconds, in digits
-    std::optional<std::string> message_id;       ///< identifies the message, and its duplicates
-    std::optional<std::uint64_t> timestamp;      ///< seconds since 1970
-    std::optional<std::string> type;    ///< the application's name for this kind of message
-    std::optional<std::string> user_id; ///< the broker checks it against the login
-    std::optional<std::string> app_id;  ///< names the publishing application
+    std::optional<std::string> content_type;          ///< a MIME type, such as "application/json"
+    std::optional<std::string> content_encoding;      ///< such as "gzip"
+    table headers;                                    ///< an empty table is not sent
+    std::optional<delivery_mode_value> delivery_mode; ///< see `taskwire::delivery_mode`
+    std::optional<std::uint8_t> priority;             ///< for a queue with priorities
+    std::optional<std::string> correlation_id;        ///< matches a reply to its request
+    std::optional<std::string> reply_to;              ///< the queue for the reply
+    std::optional<std::string> expiration;  ///< the time to live in milliseconds, in digits
+    std::optional<std::string> message_id;  ///< identifies the message, and its duplicates
+    std::optional<std::uint64_t> timestamp; ///< seconds since 1970
+    std::optional<std::string> type;        ///< the application's name for this kind of message
+    std::optional<std::string> user_id;     ///< the broker checks it against the login
+    std::optional<std::string> app_id;      ///< names the publishing application
 };
 
 } // namespace taskwire

@@ -8,6 +8,7 @@
 #include <string_view>
 #include <utility>
 
+#include <taskwire/field_types.hpp>
 #include <taskwire/message.hpp>
 #include <taskwire/queue_type.hpp>
 #include <taskwire/table.hpp>
@@ -32,15 +33,15 @@ struct work_queue_options {
 
 /// The options of one task. Views need to live only for the call that takes them.
 struct task_options {
-    std::string_view id{}; ///< empty: a new UUID
+    text_view id{}; ///< empty: a new UUID
     /// The earliest start: a time after publishing, or a point in time.
     std::optional<std::chrono::milliseconds> delay{};
     std::optional<std::chrono::system_clock::time_point> at{};
     /// A task that no worker has taken by then goes to the failed queue. Not for a delayed task.
     std::optional<std::chrono::milliseconds> ttl{};
     std::optional<std::uint8_t> priority{};
-    std::string_view type{};
-    std::string_view content_type{};
+    text_view type{};
+    text_view content_type{};
     table_view headers{};
     /// How long `submit` waits for the confirm, or `call` for the result, including outages. The
     /// default is `work_queue_options::timeout`, to which a call adds its task's delay.

@@ -59,6 +59,7 @@ struct timestamp {
     friend constexpr bool operator==(timestamp, timestamp) = default;
 };
 
+class table;
 class table_view;
 class array_view;
 
@@ -149,6 +150,14 @@ class TASKWIRE_VIEW table_view {
     using iterator = detail::field_iterator<true>;
 
     table_view() = default;
+    /// Does not compile.
+    template <std::same_as<table> Table>
+    table_view& operator=(const Table&& /*temporary*/) {
+        static_assert(std::is_void_v<Table>,
+                      "this view would outlive the temporary table; keep the table in a variable, "
+                      "or use taskwire::message_properties, which owns its headers");
+        return *this;
+    }
 
     /// Validates `bytes`, a table's fields without the table's length.
     [[nodiscard]] static std::error_code parse(std::string_view bytes, std::size_t depth_max,
@@ -237,10 +246,6 @@ std::optional<T> field_value::as() const {
 
 namespace detail {
 
-template <class T>
-concept wide_character =
-    std::same_as<T, wchar_t> || std::same_as<T, char16_t> || std::same_as<T, char32_t>;
-
 template <class Rep, class Period>
 std::int64_t to_milliseconds(std::chrono::duration<Rep, Period> time) {
     const double count = std::chrono::duration<double, std::milli>{time}.count();
@@ -252,7 +257,6 @@ std::int64_t to_milliseconds(std::chrono::duration<Rep, Period> time) {
 
 } // namespace detail
 
-class table;
 class array;
 
 /// A value to put into a table, already in wire form.
@@ -300,11 +304,13 @@ class table_value {
     table_value(const char8_t* text) : table_value(std::u8string_view{text}) {}
     table_value(const std::u8string& text) : table_value(std::u8string_view{text}) {}
 #endif
-    /// A wide string is not converted: like any other pointer, it becomes a boolean.
-    template <detail::wide_character Character>
-    [[deprecated("a wide string becomes `true` in a table; convert it to UTF-8")]]
-    table_value(const Character* text)
-        : table_value(text != nullptr) {}
+    /// Does not compile: a wide string, like any other pointer, would become `true`.
+    template <class Pointee>
+    table_value(const Pointee* /*pointer*/) {
+        static_assert(!std::is_same_v<Pointee, Pointee>,
+                      "a table takes neither a wide string nor another pointer; convert text to "
+                      "UTF-8, and pass bytes to table_value::bytes");
+    }
     table_value(const table& fields);
     table_value(table_view fields);
     table_value(const array& values);

@@ -9,6 +9,7 @@
 
 #include <taskwire/endian.hpp>
 #include <taskwire/error.hpp>
+#include <taskwire/field_types.hpp>
 #include <taskwire/table.hpp>
 #include <taskwire/types.hpp>
 
@@ -157,7 +158,7 @@ struct measurer {
     TASKWIRE_INLINE constexpr void reserved_table() { size += 4; }
 
     TASKWIRE_INLINE constexpr void shortstr_property(int, std::string_view name,
-                                                     const std::optional<std::string_view>& text,
+                                                     const std::optional<text_view>& text,
                                                      const string_rule& rule) {
         if (text)
             shortstr(name, *text, rule);
@@ -167,8 +168,9 @@ struct measurer {
         if (fields)
             table(name, *fields);
     }
+    template <class Octet>
     TASKWIRE_INLINE constexpr void octet_property(int, std::string_view,
-                                                  const std::optional<std::uint8_t>& value) {
+                                                  const std::optional<Octet>& value) {
         size += value ? 1 : 0;
     }
     TASKWIRE_INLINE constexpr void timestamp_property(int, std::string_view,
@@ -215,7 +217,7 @@ struct encoder {
     TASKWIRE_INLINE void reserved_table() { reserved_long(); }
 
     TASKWIRE_INLINE void shortstr_property(int flag, std::string_view name,
-                                           const std::optional<std::string_view>& text,
+                                           const std::optional<text_view>& text,
                                            const string_rule& rule) {
         if (text) {
             mark(flag);
@@ -229,8 +231,9 @@ struct encoder {
             table(name, *fields);
         }
     }
+    template <class Octet>
     TASKWIRE_INLINE void octet_property(int flag, std::string_view name,
-                                        const std::optional<std::uint8_t>& value) {
+                                        const std::optional<Octet>& value) {
         if (value) {
             mark(flag);
             octet(name, *value);
@@ -299,8 +302,7 @@ struct decoder {
     TASKWIRE_INLINE void reserved_table() { in.longstr(); }
 
     TASKWIRE_INLINE void shortstr_property(int flag, std::string_view,
-                                           std::optional<std::string_view>& text,
-                                           const string_rule&) {
+                                           std::optional<text_view>& text, const string_rule&) {
         if (is_present(flag))
             text = in.shortstr();
     }
@@ -309,8 +311,8 @@ struct decoder {
         if (is_present(flag))
             fields = in.table();
     }
-    TASKWIRE_INLINE void octet_property(int flag, std::string_view,
-                                        std::optional<std::uint8_t>& value) {
+    template <class Octet>
+    TASKWIRE_INLINE void octet_property(int flag, std::string_view, std::optional<Octet>& value) {
         if (is_present(flag))
             value = in.number<std::uint8_t>();
     }

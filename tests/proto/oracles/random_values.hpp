@@ -83,7 +83,7 @@ struct random_filler {
     void reserved_longstr() {}
     void reserved_table() {}
 
-    void shortstr_property(int flag, std::string_view name, std::optional<std::string_view>& v,
+    void shortstr_property(int flag, std::string_view name, std::optional<text_view>& v,
                            const wire::string_rule& rule) {
         if (is_present(flag))
             shortstr(name, v.emplace(), rule);
@@ -92,7 +92,8 @@ struct random_filler {
         if (is_present(flag))
             table(name, v.emplace());
     }
-    void octet_property(int flag, std::string_view name, std::optional<std::uint8_t>& v) {
+    template <class Octet>
+    void octet_property(int flag, std::string_view name, std::optional<Octet>& v) {
         if (is_present(flag))
             octet(name, v.emplace());
     }

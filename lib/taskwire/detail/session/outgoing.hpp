@@ -23,7 +23,7 @@ class offered_body {
   public:
     template <class Body>
         requires std::constructible_from<std::string_view, Body&>
-    explicit offered_body(Body&& body) : bytes_(body) {
+    explicit offered_body(Body&& body) : bytes_(text_of(body)) {
         if constexpr (std::same_as<Body, std::string>)
             given_ = &body;
     }
