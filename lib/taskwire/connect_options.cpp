@@ -32,7 +32,7 @@ void check_agreement(const uri& other, const connect_options& with) {
         differs(other.password, protocol.credentials.password) ||
         (other.vhost && apply_defaults(other).vhost != protocol.virtual_host))
         throw std::system_error{
-            errc::bad_uri, "all hosts of a connection must have the same user, password and vhost"};
+            errc::bad_uri, "these URLs differ in user, password or vhost; all must have the same"};
 }
 
 void apply(const endpoint_options& from, connect_options& to) {
@@ -67,6 +67,7 @@ void apply(const endpoint_options& from, connect_options& to) {
 connect_options connect_options::from_uri(std::string_view uris) {
     connect_options result;
     result.endpoints.clear();
+    std::string tls_request;
     for (const std::string_view each : split_uris(uris)) {
         const auto parsed = parse_one(each);
         const auto one = apply_defaults(parsed);
@@ -75,7 +76,15 @@ connect_options connect_options::from_uri(std::string_view uris) {
         else
             check_agreement(parsed, result);
         result.endpoints.push_back({one.host, one.port, one.tls});
+        if (tls_request.empty())
+            tls_request = parsed.query.tls_request;
     }
+    if (!tls_request.empty() && std::ranges::none_of(result.endpoints, &endpoint::tls))
+        throw std::system_error{
+            errc::bad_uri,
+            "the parameter '" + tls_request +
+                "' asks for TLS, but amqp:// "
+                "would send the password unencrypted; use amqps://, or remove the parameter"};
     return result;
 }
 

@@ -66,6 +66,20 @@ std::size_t find_uri_end(std::string_view list) {
     return has_user_info ? list.find(',', at) : comma;
 }
 
+/// True for RabbitMQ's TLS parameters, those of aio-pika, and all that begin with "ssl" or "tls",
+/// unless the value turns the feature off.
+bool asks_for_tls(std::string_view key, std::string_view value) {
+    const auto is_among = [](std::string_view word, std::initializer_list<std::string_view> words) {
+        return std::ranges::any_of(words,
+                                   [word](auto each) { return equal_ignoring_case(word, each); });
+    };
+    const bool is_tls_key =
+        is_among(key.substr(0, 3), {"ssl", "tls"}) ||
+        is_among(key, {"cacertfile", "certfile", "keyfile", "verify", "server_name_indication",
+                       "cafile", "capath", "cadata", "use_ssl", "use_tls"});
+    return is_tls_key && !is_among(value, {"0", "false", "no", "off", "disable", "verify_none"});
+}
+
 /// The parser. Each part returns what is wrong, or "" if nothing is. The texts name the part but
 /// never quote it: what looks like a port may be half of a password with an unescaped '/'.
 class parser {
@@ -209,6 +223,8 @@ std::string parser::parse_parameter(std::string_view raw_key, std::string_view r
     std::string value;
     if (!percent_decode(raw_key, key) || !percent_decode(raw_value, value))
         return "bad % escape in the query";
+    if (out_.query.tls_request.empty() && asks_for_tls(key, value))
+        out_.query.tls_request = raw_key;
     std::string error;
     if (parse_numbers(key, value, error) || parse_strings(key, value, error))
         return error;

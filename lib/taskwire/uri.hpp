@@ -24,6 +24,8 @@ struct uri_query {
     std::optional<bool> verify_peer;
     std::optional<std::string> server_name_indication; ///< "disable" = send none
     std::vector<std::string> unknown_keys;             ///< as written, and ignored: worth a warning
+    /// The first parameter that asks for TLS, in RabbitMQ's spelling or another client's; or "".
+    std::string tls_request;
 
     friend bool operator==(const uri_query&, const uri_query&) = default;
 };

@@ -274,9 +274,10 @@ connect_options resolve(const shared_options& options, const std::string& connec
     connect_options result;
     try {
         result = connect_options::from_uri(urls);
-    } catch (const std::system_error&) { // each by itself is right
-        throw usage_error(fmt::format(
-            "{}: these URLs differ in user, password or vhost; all must have the same", source));
+    } catch (const std::system_error& fault) { // each URL is well-formed
+        const std::string_view text = fault.what();
+        throw usage_error(fmt::format("{}: {}", source,
+                                      text.substr(0, text.rfind(": " + fault.code().message()))));
     }
     // The result does not tell the library's default from a URL's value, so look at the URL again.
     uri first;

@@ -50,29 +50,22 @@ void client_requests::leave(const std::shared_ptr<channel_core>& used) {
 }
 
 void client_requests::warn_if_ineffective(method_id method) {
-    const auto warn_once = [this](bool& has_warned, std::string_view warning) {
-        if (std::exchange(has_warned, true))
-            return;
-        log(client_.queue(), log_level::warning, warning);
-        client_.print_if_unobserved(warning);
-    };
-    if (method == spec::basic::qos::id)
-        warn_once(
-            has_warned_of_qos_,
-            "basic.qos through client.request has no effect, because each consumer has its own "
-            "channel; set consumer_options::prefetch_count instead");
-    if (method == spec::tx::select::id || method == spec::tx::commit::id)
-        warn_once(has_warned_of_transactions_,
-                  "a transaction through client.request has no effect on publishers and consumers, "
-                  "which have their own channels; use confirms, or channel.request");
+    if (method != spec::basic::qos::id || std::exchange(has_warned_of_qos_, true))
+        return;
+    constexpr std::string_view warning =
+        "basic.qos through client.request has no effect, because each consumer has its own "
+        "channel; set consumer_options::prefetch_count instead";
+    log(client_.queue(), log_level::warning, warning);
+    client_.print_if_unobserved(warning);
 }
 
 void client_requests::request(proto::encoded_method method, operation_id operation,
                               reply_callback done) {
-    if (method.id == spec::tx::rollback::id)
+    if (method.id.class_id == spec::tx::select::id.class_id)
         return done(failure_with(make_error_code(std::errc::operation_not_supported),
-                                 "tx.rollback through client.request cannot take a message back; "
-                                 "a transaction needs channel.request and channel.publish"),
+                                 "a transaction through client.request would cover no message, "
+                                 "because publishers and consumers have their own channels; use "
+                                 "confirms, or channel.request and channel.publish"),
                     nullptr);
     warn_if_ineffective(method.id);
     const bool is_restored =

@@ -71,7 +71,6 @@ class client_requests {
     std::deque<waiting_request> waiting_;
     asio::steady_timer timer_;
     bool has_warned_of_qos_ = false;
-    bool has_warned_of_transactions_ = false;
 };
 
 } // namespace taskwire::detail
