@@ -175,10 +175,11 @@ std::string property_verb(const std::string& type) {
 std::string emit_method_struct(const protocol_class& c, const method& m, const rule_book& rules) {
     const auto type = cpp_name(m.name);
     std::string members;
+    const bool is_from_client = m.has_chassis("server");
     for (const auto& f : m.fields)
         if (is_member(f))
-            members +=
-                "    " + cpp_type(f.type) + " " + member_name(f) + initialiser(c, m, f) + ";\n";
+            members += "    " + (is_from_client ? checked_type(f) : cpp_type(f.type)) + " " +
+                       member_name(f) + initialiser(c, m, f) + ";\n";
     const auto body = emit_fields_body(m, cpp_name(c.name) + "_" + type, rules);
     std::string out = emit_comment(c, m) + "struct " + type + " {\n" + emit_identity(c, m) + "\n";
     out += members.empty() ? "" : members + "\n";

@@ -16,7 +16,7 @@ int main(int argc, char** argv) try {
 
     std::size_t lines = 0;
     for (std::string line; std::getline(std::cin, line); ++lines)
-        batch.publish({.routing_key = argv[1], .mandatory = true}, {.delivery_mode = 2}, line);
+        batch.publish({.routing_key = argv[1]}, {}, line);
 
     const auto failed = batch.wait();
     for (const auto& [index, outcome] : failed)

@@ -6,12 +6,10 @@ int main(int argc, char** argv) try {
     const char* url = std::getenv("AMQP_URL");
     const taskwire::blocking::client client{url != nullptr ? url : "amqp://"};
     const taskwire::table quorum{{"x-queue-type", "quorum"}};
-    client.request(taskwire::spec::queue::declare{
-        .queue = "task_queue", .durable = true, .arguments = quorum});
+    client.request(taskwire::spec::queue::declare{.queue = "task_queue", .arguments = quorum});
     const auto publisher = client.open_publisher();
-    const auto outcome = publisher.publish({.routing_key = "task_queue", .mandatory = true},
-                                           {.delivery_mode = taskwire::delivery_mode::persistent},
-                                           argc > 1 ? argv[1] : "hello");
+    const auto outcome =
+        publisher.publish({.routing_key = "task_queue"}, {}, argc > 1 ? argv[1] : "hello");
     std::cout << outcome << '\n';
     return outcome.confirmed() ? 0 : 1;
 } catch (const std::exception& what) {

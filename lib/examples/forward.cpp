@@ -14,8 +14,8 @@ int main() try {
     auto properties = taskwire::message_properties::for_forwarding(message);
     properties.type = "hop-" + std::to_string(hops);
     properties.headers.erase("hops").append("hops", hops);
-    const auto outcome = client.open_publisher().publish(
-        {.routing_key = "outbox", .mandatory = true}, properties, message.body());
+    const auto outcome =
+        client.open_publisher().publish({.routing_key = "outbox"}, properties, message.body());
     std::cout << outcome << '\n';
     if (outcome.confirmed())
         inbox.ack(message);

@@ -30,15 +30,14 @@ void note_outcome(const taskwire::publish_outcome& outcome) {
 
 void emit_events(taskwire::loop_client& client, const std::string& source) {
     for (int number = 0; !is_stopping; ++number) {
-        client.publish({.routing_key = "events", .mandatory = true},
-                       {.delivery_mode = taskwire::delivery_mode::persistent},
-                       source + ' ' + std::to_string(number), note_outcome);
+        client.publish({.routing_key = "events"}, {}, source + ' ' + std::to_string(number),
+                       note_outcome);
         std::this_thread::sleep_for(100ms); // the thread's own work
     }
 }
 
 void serve(taskwire::loop_client& client, const char* queue) {
-    client.request(taskwire::spec::queue::declare{.queue = queue, .durable = true});
+    client.request(taskwire::spec::queue::declare{.queue = queue});
     client.consume(queue, {.prefetch_count = 16, .on_cancel = taskwire::on_cancel::consume_again},
                    [&client, queue](const taskwire::delivery& message) {
                        std::cout << queue << ": " << message.body() << '\n' << std::flush;
@@ -68,7 +67,7 @@ int main() {
                                  {.on_error = stop_on_error,
                                   .publisher = {.on_loss = taskwire::on_loss::publish_again},
                                   .on_throw = taskwire::on_throw::requeue}};
-    client.request(taskwire::spec::queue::declare{.queue = "events", .durable = true});
+    client.request(taskwire::spec::queue::declare{.queue = "events"});
     serve(client, "orders");
     serve(client, "refunds");
     std::vector<std::thread> threads;

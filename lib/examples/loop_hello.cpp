@@ -9,9 +9,8 @@
 int main() {
     const char* url = std::getenv("AMQP_URL");
     taskwire::loop_client client{url != nullptr ? url : "amqp://"};
-    client.request(taskwire::spec::queue::declare{.queue = "greetings", .durable = true});
-    client.publish({.routing_key = "greetings", .mandatory = true},
-                   {.delivery_mode = taskwire::delivery_mode::persistent}, "hello",
+    client.request(taskwire::spec::queue::declare{.queue = "greetings"});
+    client.publish({.routing_key = "greetings"}, {}, "hello",
                    [](const taskwire::publish_outcome& outcome) { std::cout << outcome << '\n'; });
     client.consume("greetings", {}, [&](const taskwire::delivery& message) {
         std::cout << message.body() << '\n';

@@ -18,8 +18,8 @@ inline taskwire::client_options relay_options() {
 
 /// Moves messages from the queue "inbox" to "outbox" without loss, until one says "quit".
 inline void start_relay(taskwire::loop_client& client) {
-    client.request(taskwire::spec::queue::declare{.queue = "inbox", .durable = true});
-    client.request(taskwire::spec::queue::declare{.queue = "outbox", .durable = true});
+    client.request(taskwire::spec::queue::declare{.queue = "inbox"});
+    client.request(taskwire::spec::queue::declare{.queue = "outbox"});
     const taskwire::consumer_options options{.prefetch_count = 64,
                                              .on_cancel = taskwire::on_cancel::consume_again};
     client.consume("inbox", options, [&](const taskwire::delivery& message) {
@@ -34,8 +34,7 @@ inline void start_relay(taskwire::loop_client& client) {
             else
                 client.nack(id, /*requeue=*/true); // without a pause; loop_daemon.cpp has one
         };
-        client.publish({.routing_key = "outbox", .mandatory = true}, {.delivery_mode = 2},
-                       message.body(), settle);
+        client.publish({.routing_key = "outbox"}, {}, message.body(), settle);
         if (message.body() == "quit")
             client.close();
     });

@@ -21,13 +21,11 @@ asio::awaitable<void> send(std::string task) {
         co_await tw::connection::connect(co_await asio::this_coro::executor, options);
     const auto channel = co_await connection.open_channel();
     const tw::table quorum{{"x-queue-type", "quorum"}};
-    co_await channel.request(
-        tw::spec::queue::declare{.queue = "task_queue", .durable = true, .arguments = quorum});
+    co_await channel.request(tw::spec::queue::declare{.queue = "task_queue", .arguments = quorum});
 
     const auto publisher = co_await tw::publisher::open(connection);
-    const auto outcome = co_await publisher.publish(
-        {.routing_key = "task_queue", .mandatory = true},
-        {.content_type = "text/plain", .delivery_mode = std::uint8_t{2}}, task);
+    const auto outcome = co_await publisher.publish({.routing_key = "task_queue"},
+                                                    {.content_type = "text/plain"}, task);
     if (!outcome.confirmed())
         throw std::system_error{outcome.code(), outcome.text()};
     std::cout << " [x] Sent " << task << '\n';

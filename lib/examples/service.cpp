@@ -16,7 +16,7 @@ asio::awaitable<void> handle(const taskwire::delivery& order) {
 asio::awaitable<int> serve(std::string url) {
     const auto options = taskwire::client_options::from_uri(url);
     auto client = co_await taskwire::client::open(co_await asio::this_coro::executor, options);
-    co_await client.request(taskwire::spec::queue::declare{.queue = "orders", .durable = true});
+    co_await client.request(taskwire::spec::queue::declare{.queue = "orders"});
     auto orders = co_await client.open_consumer(
         "orders", {.prefetch_count = 4, .on_cancel = taskwire::on_cancel::consume_again});
 

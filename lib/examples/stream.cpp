@@ -10,8 +10,7 @@ asio::awaitable<int> follow(std::string url) {
     const auto options = taskwire::client_options::from_uri(url);
     auto client = co_await taskwire::client::open(co_await asio::this_coro::executor, options);
     const taskwire::table type{{"x-queue-type", "stream"}};
-    co_await client.request(
-        taskwire::spec::queue::declare{.queue = "events", .durable = true, .arguments = type});
+    co_await client.request(taskwire::spec::queue::declare{.queue = "events", .arguments = type});
 
     std::int64_t next = 0;
     std::ifstream{"events.offset"} >> next;

@@ -15,7 +15,8 @@ asio::awaitable<int> subscribe(std::string url) {
 
     auto publisher = co_await client.open_publisher();
     for (const char* topic : {"net.info", "net.error", "cpu.info", "disk.sda.info"})
-        co_await publisher.publish({.exchange = "amq.topic", .routing_key = topic}, {}, "news");
+        co_await publisher.publish(
+            {.exchange = "amq.topic", .routing_key = topic, .mandatory = false}, {}, "news");
 
     for (int i = 0; i < 2; ++i) {
         const auto message = co_await subscriber.next();

@@ -16,9 +16,7 @@ void bill_orders(const taskwire::client_options& options, const std::function<bo
         if (!order)
             continue;
         const auto invoice = "invoice for " + std::string{order->body()};
-        const auto outcome =
-            invoices.publish({.routing_key = "invoices", .mandatory = true},
-                             {.delivery_mode = taskwire::delivery_mode::persistent}, invoice);
+        const auto outcome = invoices.publish({.routing_key = "invoices"}, {}, invoice);
         if (outcome.confirmed())
             orders.ack(*order);
         else

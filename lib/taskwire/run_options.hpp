@@ -64,6 +64,9 @@ class response {
   public:
     response() = default;
     explicit response(std::string bytes) : body(std::move(bytes)) {}
+    /// From a `char` array, which ends at its first NUL, if it has one.
+    template <std::size_t Size>
+    explicit response(const char (&text)[Size]) : body(detail::text_of(text)) {}
     /// From a vector, an array or a span of bytes.
     template <detail::byte_range Bytes>
         requires(!std::convertible_to<Bytes, std::string>)

@@ -96,7 +96,8 @@ class broker {
     /// Routes the matching messages of the exchange `source` to the exchange `destination`.
     void bind_exchange(std::string_view destination, std::string_view source,
                        std::string_view routing_key = {}, table_view arguments = {});
-    /// Publishes a message. Throws if it is unroutable, or a full queue rejects it.
+    /// Publishes a message with exactly these properties. Throws if it is unroutable, or a full
+    /// queue rejects it.
     void publish(const spec::basic::publish& method, const spec::basic::properties& properties,
                  body_view body);
     /// Appends persistent messages to a queue, which it declares if it is missing.

@@ -84,9 +84,9 @@ struct start_ok {
     using replies = wire::method_list<>;
 
     table_view client_properties{};
-    std::string_view mechanism{};
-    std::string_view response{};
-    std::string_view locale{};
+    text_view mechanism{};
+    text_view response{};
+    text_view locale{};
 
     template <class Self, class Visitor>
     TASKWIRE_INLINE static constexpr void fields(Self& self, Visitor& visit)
@@ -129,7 +129,7 @@ struct secure_ok {
     static constexpr bool from_server = false;
     using replies = wire::method_list<>;
 
-    std::string_view response{};
+    text_view response{};
 
     template <class Self, class Visitor>
     TASKWIRE_INLINE static constexpr void fields(Self& self, Visitor& visit)
@@ -197,7 +197,7 @@ struct open {
     static constexpr bool from_server = false;
     using replies = wire::method_list<open_ok>;
 
-    std::string_view virtual_host{};
+    text_view virtual_host{};
 
     template <class Self, class Visitor>
     TASKWIRE_INLINE static constexpr void fields(Self& self, Visitor& visit)
@@ -238,7 +238,7 @@ struct close {
     using replies = wire::method_list<close_ok>;
 
     std::uint16_t reply_code{};
-    std::string_view reply_text{};
+    text_view reply_text{};
     std::uint16_t class_id{};
     std::uint16_t method_id{};
 
@@ -318,8 +318,8 @@ struct update_secret {
     static constexpr bool from_server = false;
     using replies = wire::method_list<update_secret_ok>;
 
-    std::string_view new_secret{};
-    std::string_view reason{};
+    text_view new_secret{};
+    text_view reason{};
 
     template <class Self, class Visitor>
     TASKWIRE_INLINE static constexpr void fields(Self& self, Visitor& visit)
@@ -442,7 +442,7 @@ struct close {
     using replies = wire::method_list<close_ok>;
 
     std::uint16_t reply_code{};
-    std::string_view reply_text{};
+    text_view reply_text{};
     std::uint16_t class_id{};
     std::uint16_t method_id{};
 
@@ -493,10 +493,10 @@ struct declare {
     static constexpr bool from_server = false;
     using replies = wire::method_list<declare_ok>;
 
-    std::string_view exchange{};
-    std::string_view type{};
+    text_view exchange{};
+    text_view type{};
     bool passive{};
-    bool durable{};
+    bool durable{true};
     bool auto_delete{};
     bool internal{};
     table_view arguments{};
@@ -542,7 +542,7 @@ struct delete_ {
     static constexpr bool from_server = false;
     using replies = wire::method_list<delete_ok>;
 
-    std::string_view exchange{};
+    text_view exchange{};
     bool if_unused{};
 
     template <class Self, class Visitor>
@@ -582,9 +582,9 @@ struct bind {
     static constexpr bool from_server = false;
     using replies = wire::method_list<bind_ok>;
 
-    std::string_view destination{};
-    std::string_view source{};
-    std::string_view routing_key{};
+    text_view destination{};
+    text_view source{};
+    text_view routing_key{};
     table_view arguments{};
 
     template <class Self, class Visitor>
@@ -627,9 +627,9 @@ struct unbind {
     static constexpr bool from_server = false;
     using replies = wire::method_list<unbind_ok>;
 
-    std::string_view destination{};
-    std::string_view source{};
-    std::string_view routing_key{};
+    text_view destination{};
+    text_view source{};
+    text_view routing_key{};
     table_view arguments{};
 
     template <class Self, class Visitor>
@@ -682,9 +682,9 @@ struct declare {
     static constexpr bool from_server = false;
     using replies = wire::method_list<declare_ok>;
 
-    std::string_view queue{};
+    text_view queue{};
     bool passive{};
-    bool durable{};
+    bool durable{true};
     bool exclusive{};
     bool auto_delete{};
     table_view arguments{};
@@ -736,9 +736,9 @@ struct bind {
     static constexpr bool from_server = false;
     using replies = wire::method_list<bind_ok>;
 
-    std::string_view queue{};
-    std::string_view exchange{};
-    std::string_view routing_key{};
+    text_view queue{};
+    text_view exchange{};
+    text_view routing_key{};
     table_view arguments{};
 
     template <class Self, class Visitor>
@@ -781,7 +781,7 @@ struct purge {
     static constexpr bool from_server = false;
     using replies = wire::method_list<purge_ok>;
 
-    std::string_view queue{};
+    text_view queue{};
 
     template <class Self, class Visitor>
     TASKWIRE_INLINE static constexpr void fields(Self& self, Visitor& visit)
@@ -823,7 +823,7 @@ struct delete_ {
     static constexpr bool from_server = false;
     using replies = wire::method_list<delete_ok>;
 
-    std::string_view queue{};
+    text_view queue{};
     bool if_unused{};
     bool if_empty{};
 
@@ -867,9 +867,9 @@ struct unbind {
     static constexpr bool from_server = false;
     using replies = wire::method_list<unbind_ok>;
 
-    std::string_view queue{};
-    std::string_view exchange{};
-    std::string_view routing_key{};
+    text_view queue{};
+    text_view exchange{};
+    text_view routing_key{};
     table_view arguments{};
 
     template <class Self, class Visitor>
@@ -916,19 +916,19 @@ struct recover_ok;
 struct properties {
     static constexpr std::uint16_t class_id = 60;
 
-    std::optional<std::string_view> content_type{};
-    std::optional<std::string_view> content_encoding{};
+    std::optional<text_view> content_type{};
+    std::optional<text_view> content_encoding{};
     std::optional<table_view> headers{};
-    std::optional<std::uint8_t> delivery_mode{};
+    std::optional<delivery_mode_value> delivery_mode{};
     std::optional<std::uint8_t> priority{};
-    std::optional<std::string_view> correlation_id{};
-    std::optional<std::string_view> reply_to{};
-    std::optional<std::string_view> expiration{};
-    std::optional<std::string_view> message_id{};
+    std::optional<text_view> correlation_id{};
+    std::optional<text_view> reply_to{};
+    std::optional<text_view> expiration{};
+    std::optional<text_view> message_id{};
     std::optional<std::uint64_t> timestamp{};
-    std::optional<std::string_view> type{};
-    std::optional<std::string_view> user_id{};
-    std::optional<std::string_view> app_id{};
+    std::optional<text_view> type{};
+    std::optional<text_view> user_id{};
+    std::optional<text_view> app_id{};
 
     template <class Self, class Visitor>
     TASKWIRE_INLINE static constexpr void fields(Self& self, Visitor& visit)
@@ -1002,8 +1002,8 @@ struct consume {
     static constexpr bool from_server = false;
     using replies = wire::method_list<consume_ok>;
 
-    std::string_view queue{};
-    std::string_view consumer_tag{};
+    text_view queue{};
+    text_view consumer_tag{};
     bool no_local{};
     bool no_ack{};
     bool exclusive{};
@@ -1052,7 +1052,7 @@ struct cancel {
     static constexpr bool from_server = true;
     using replies = wire::method_list<cancel_ok>;
 
-    std::string_view consumer_tag{};
+    text_view consumer_tag{};
 
     template <class Self, class Visitor>
     TASKWIRE_INLINE static constexpr void fields(Self& self, Visitor& visit)
@@ -1073,7 +1073,7 @@ struct cancel_ok {
     static constexpr bool from_server = true;
     using replies = wire::method_list<>;
 
-    std::string_view consumer_tag{};
+    text_view consumer_tag{};
 
     template <class Self, class Visitor>
     TASKWIRE_INLINE static constexpr void fields(Self& self, Visitor& visit)
@@ -1093,9 +1093,9 @@ struct publish {
     static constexpr bool from_server = false;
     using replies = wire::method_list<>;
 
-    std::string_view exchange{};
-    std::string_view routing_key{};
-    bool mandatory{};
+    text_view exchange{};
+    text_view routing_key{};
+    bool mandatory{true};
     bool immediate{};
 
     template <class Self, class Visitor>
@@ -1173,7 +1173,7 @@ struct get {
     static constexpr bool from_server = false;
     using replies = wire::method_list<get_ok, get_empty>;
 
-    std::string_view queue{};
+    text_view queue{};
     bool no_ack{};
 
     template <class Self, class Visitor>

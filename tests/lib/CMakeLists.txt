@@ -71,6 +71,9 @@ list(TRANSFORM include_folders PREPEND -I)
 taskwire_add_test(lib.dangling-views extra COMMAND clang++-19 -std=c++20 -fsyntax-only
     -Xclang -verify ${include_folders} ${CMAKE_CURRENT_SOURCE_DIR}/dangling_views.cpp)
 
+taskwire_add_test(lib.field-types extra COMMAND ${python}
+    ${PROJECT_SOURCE_DIR}/tests/proto/field_types_test.py ${CMAKE_CXX_COMPILER})
+
 # Hostile servers. The test counts memory, so it replaces operator new.
 add_executable(hostile_test
     hostile_breach_test.cpp

@@ -97,6 +97,33 @@ TEST_CASE("a body is text or bytes") {
     static_assert(!std::convertible_to<std::vector<int>, taskwire::body_view>);
 }
 
+TEST_CASE("a body that is a char array ends with the array at the latest") {
+    struct {
+        char full[2] = {'a', 'b'};
+        char padded[4] = "cd";
+    } record;
+    CHECK(text_of(record.full) == "ab");
+    CHECK(text_of(record.padded) == "cd");
+    CHECK(taskwire::detail::offered_body{record.full}.bytes() == "ab");
+    CHECK(taskwire::response{record.full}.body == "ab");
+}
+
+TEST_CASE("URIs without TLS are refused if a parameter asks for it") {
+    using taskwire::connect_options;
+    for (const std::string query : {"cacertfile=ca.pem", "certfile=c.pem", "keyfile=k.pem",
+                                    "verify=verify_peer", "server_name_indication=mq", "ssl=true",
+                                    "SSL=1", "tls", "ssl_options=%7B%7D", "cafile=ca.pem"}) {
+        CAPTURE(query);
+        const std::string plain = "amqp://mq1?heartbeat=5&" + query;
+        const std::string problem = "'" + query.substr(0, query.find('=')) + "' asks for TLS";
+        for (const std::string& uris : {plain, "amqp://mq2," + plain})
+            CHECK_THROWS_WITH(connect_options::from_uri(uris), doctest::Contains(problem.c_str()));
+        CHECK(connect_options::from_uri(plain + ",amqps://mq2").endpoints.size() == 2);
+    }
+    for (const std::string query : {"ssl=false", "ssl=0", "verify=verify_none", "heartbeat=5"})
+        CHECK_FALSE(connect_options::from_uri("amqp://mq1?" + query).endpoints[0].tls);
+}
+
 TEST_CASE("a body is whatever a string view accepts") {
     struct convertible {
         operator std::string_view() { return text; } // NOLINT(*-member-function-const)

@@ -28,8 +28,7 @@ void events_emit(events* sender, const char* queue, const char* text) try {
     ++sender->unconfirmed_count;
     if (sender->client.is_closed()) // it has given up, and nothing dispatches any more
         return;
-    sender->client.publish({.routing_key = queue, .mandatory = true},
-                           {.delivery_mode = taskwire::delivery_mode::persistent}, text,
+    sender->client.publish({.routing_key = queue}, {}, text,
                            [sender](const taskwire::publish_outcome& outcome) {
                                if (outcome.confirmed())
                                    --sender->unconfirmed_count;

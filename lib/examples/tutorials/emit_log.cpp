@@ -13,9 +13,9 @@ int main(int argc, char** argv) try {
     const char* url = std::getenv("AMQP_URL");
     const taskwire::blocking::client client{url != nullptr ? url : "amqp://"};
 
-    client.request(spec::exchange::declare{.exchange = "logs", .type = "fanout"});
+    client.request(spec::exchange::declare{.exchange = "logs", .type = "fanout", .durable = false});
     const auto publisher = client.open_publisher();
-    const auto outcome = publisher.publish({.exchange = "logs"}, {}, argv[1]);
+    const auto outcome = publisher.publish({.exchange = "logs", .mandatory = false}, {}, argv[1]);
     std::cout << outcome << '\n';
     return outcome.confirmed() ? 0 : 1;
 } catch (const std::exception& error) {

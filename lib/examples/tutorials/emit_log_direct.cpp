@@ -13,10 +13,11 @@ int main(int argc, char** argv) try {
     const char* url = std::getenv("AMQP_URL");
     const taskwire::blocking::client client{url != nullptr ? url : "amqp://"};
 
-    client.request(spec::exchange::declare{.exchange = "direct_logs", .type = "direct"});
+    client.request(
+        spec::exchange::declare{.exchange = "direct_logs", .type = "direct", .durable = false});
     const auto publisher = client.open_publisher();
-    const auto outcome = publisher.publish(
-        {.exchange = "direct_logs", .routing_key = argv[1], .mandatory = true}, {}, argv[2]);
+    const auto outcome =
+        publisher.publish({.exchange = "direct_logs", .routing_key = argv[1]}, {}, argv[2]);
     std::cout << outcome << '\n';
     return outcome.confirmed() ? 0 : 1;
 } catch (const std::exception& error) {

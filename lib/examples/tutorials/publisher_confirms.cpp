@@ -15,13 +15,12 @@ namespace spec = taskwire::spec;
 namespace {
 
 constexpr std::size_t message_count = 1000;
-constexpr spec::basic::properties persistent{.delivery_mode = taskwire::delivery_mode::persistent};
 
 // Each strategy returns the number of messages that were not confirmed.
 std::size_t one_by_one(const blocking::publisher& publisher, const spec::basic::publish& route) {
     std::size_t failed = 0;
     for (std::size_t number = 1; number <= message_count; ++number)
-        if (!publisher.publish(route, persistent, std::to_string(number)).confirmed())
+        if (!publisher.publish(route, {}, std::to_string(number)).confirmed())
             ++failed;
     return failed;
 }
@@ -30,7 +29,7 @@ std::size_t in_batches(const blocking::publisher& publisher, const spec::basic::
     const blocking::batch batch{publisher};
     std::size_t failed = 0;
     for (std::size_t number = 1; number <= message_count; ++number) {
-        batch.publish(route, persistent, std::to_string(number));
+        batch.publish(route, {}, std::to_string(number));
         if (number % 100 == 0 || number == message_count)
             failed += batch.wait().size();
     }
@@ -40,7 +39,7 @@ std::size_t in_batches(const blocking::publisher& publisher, const spec::basic::
 std::size_t pipelined(const blocking::publisher& publisher, const spec::basic::publish& route) {
     const blocking::batch batch{publisher};
     for (std::size_t number = 1; number <= message_count; ++number)
-        batch.publish(route, persistent, std::to_string(number));
+        batch.publish(route, {}, std::to_string(number));
     return batch.wait().size();
 }
 
@@ -52,7 +51,7 @@ int main(int argc, char** argv) try {
 
     const std::string queue{
         argc > 1 ? argv[1] : client.request(spec::queue::declare{.exclusive = true})->queue};
-    const spec::basic::publish route{.routing_key = queue, .mandatory = true};
+    const spec::basic::publish route{.routing_key = queue};
     const auto publisher = client.open_publisher();
 
     int status = 0;

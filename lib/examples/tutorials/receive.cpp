@@ -12,7 +12,7 @@ int main() try {
     client.stop_on_signals();
 
     const taskwire::table quorum{{"x-queue-type", "quorum"}};
-    client.request(spec::queue::declare{.queue = "hello", .durable = true, .arguments = quorum});
+    client.request(spec::queue::declare{.queue = "hello", .arguments = quorum});
 
     const auto consumer = client.open_consumer("hello");
     std::cout << "waiting for messages\n" << std::flush;

@@ -11,7 +11,7 @@ int main() try {
     const taskwire::blocking::client client{url != nullptr ? url : "amqp://"};
     client.stop_on_signals();
 
-    client.request(spec::exchange::declare{.exchange = "logs", .type = "fanout"});
+    client.request(spec::exchange::declare{.exchange = "logs", .type = "fanout", .durable = false});
     const auto declared = client.request(spec::queue::declare{.exclusive = true});
     client.request(spec::queue::bind{.queue = declared->queue, .exchange = "logs"});
 

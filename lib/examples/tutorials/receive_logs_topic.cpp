@@ -14,7 +14,8 @@ int main(int argc, char** argv) try {
     const taskwire::blocking::client client{url != nullptr ? url : "amqp://"};
     client.stop_on_signals();
 
-    client.request(spec::exchange::declare{.exchange = "topic_logs", .type = "topic"});
+    client.request(
+        spec::exchange::declare{.exchange = "topic_logs", .type = "topic", .durable = false});
     const auto declared = client.request(spec::queue::declare{.exclusive = true});
     for (int index = 1; index < argc; ++index) {
         client.request(spec::queue::bind{

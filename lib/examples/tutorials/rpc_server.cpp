@@ -39,8 +39,7 @@ int main() try {
     client.stop_on_signals();
 
     const taskwire::table quorum{{"x-queue-type", "quorum"}};
-    client.request(
-        spec::queue::declare{.queue = "rpc_queue", .durable = true, .arguments = quorum});
+    client.request(spec::queue::declare{.queue = "rpc_queue", .arguments = quorum});
 
     const auto consumer = client.open_consumer("rpc_queue");
     std::cout << "waiting for requests\n" << std::flush;

@@ -11,12 +11,10 @@ int main() try {
     const taskwire::blocking::client client{url != nullptr ? url : "amqp://"};
 
     const taskwire::table quorum{{"x-queue-type", "quorum"}};
-    client.request(spec::queue::declare{.queue = "hello", .durable = true, .arguments = quorum});
+    client.request(spec::queue::declare{.queue = "hello", .arguments = quorum});
 
     const auto publisher = client.open_publisher();
-    const auto outcome =
-        publisher.publish({.routing_key = "hello", .mandatory = true},
-                          {.delivery_mode = taskwire::delivery_mode::persistent}, "Hello World!");
+    const auto outcome = publisher.publish({.routing_key = "hello"}, {}, "Hello World!");
     std::cout << outcome << '\n';
     return outcome.confirmed() ? 0 : 1;
 } catch (const std::exception& error) {

@@ -7,6 +7,7 @@ if(TARGET taskwire_client)
         broker.cpp
         close_test.cpp
         consume_test.cpp
+        defaults_test.cpp
         dial_test.cpp
         fault_test.cpp
         handler_failure_test.cpp

@@ -179,17 +179,14 @@ TEST_CASE_FIXTURE(loop_service, "a missing exchange fails only the messages of i
     CHECK_THROWS_AS(audit.publish({}, {}, "late"), error);
 }
 
-TEST_CASE_FIXTURE(loop_service, "a client refuses a rollback, and warns once of a transaction") {
-    broker.stop();
+TEST_CASE_FIXTURE(loop_service, "a client refuses every method of a transaction") {
     start();
-    client->request(spec::tx::rollback{});
     client->request(spec::tx::select{});
     client->request(spec::tx::commit{});
-    client->close();
-    run_until([&] { return client->is_closed(); });
-    CHECK(errors.at(0).find("cannot take a message back") != std::string::npos);
-    CHECK(log.find("has no effect") != std::string::npos);
-    CHECK(log.find("has no effect") == log.rfind("has no effect"));
+    client->request(spec::tx::rollback{});
+    run_until([&] { return errors.size() == 3; });
+    for (const std::string& each : errors)
+        CHECK(each.find("would cover no message") != std::string::npos);
 }
 
 TEST_CASE_FIXTURE(loop_service, "a message that times out names the outage or the alarm") {

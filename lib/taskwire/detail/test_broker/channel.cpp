@@ -47,14 +47,16 @@ void channel::handle(spec::queue::declare method) {
 }
 
 void channel::handle(const spec::queue::bind& method) {
-    const auto key = method.queue.empty() ? resolve(method.routing_key) : method.routing_key;
+    const auto key =
+        method.queue.empty() ? resolve(method.routing_key) : std::string_view{method.routing_key};
     const auto target = destination::of_queue(find_queue(method.queue).name);
     host_.exchanges.bind(method.exchange, {target, key, method.arguments});
     client_.send(number_, spec::queue::bind_ok{});
 }
 
 void channel::handle(const spec::queue::unbind& method) {
-    const auto key = method.queue.empty() ? resolve(method.routing_key) : method.routing_key;
+    const auto key =
+        method.queue.empty() ? resolve(method.routing_key) : std::string_view{method.routing_key};
     const auto target = destination::of_queue(resolve(method.queue));
     host_.exchanges.unbind(method.exchange, {target, key, method.arguments});
     client_.send(number_, spec::queue::unbind_ok{});

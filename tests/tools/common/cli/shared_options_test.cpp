@@ -99,6 +99,12 @@ TEST_CASE("several hosts have one login and one vhost") {
               "--url: these URLs differ in user, password or vhost; all must have the same");
 }
 
+TEST_CASE("a URL without TLS must not ask for it") {
+    CHECK(failure_of({"-u", "amqp://u:p@a/v?ssl=true"}) ==
+          "--url: the parameter 'ssl' asks for TLS, but amqp:// would send the password "
+          "unencrypted; use amqps://, or remove the parameter");
+}
+
 TEST_CASE("the flag, the URL and the default of the heartbeat, in this order") {
     CHECK(resolved({}).protocol.heartbeat.count() == 30);
     CHECK(resolved({"-u", "amqp://h/?heartbeat=7"}).protocol.heartbeat.count() == 7);
