@@ -93,6 +93,8 @@ class client_options {
     /// Reconnects to the next host, with errc::confirms_missed, when a fully written message has
     /// waited for half of its `confirm_timeout` and nothing was confirmed meanwhile. A node that is
     /// cut off from its cluster behaves like that. Each host is tried once until a confirm arrives.
+    /// Time counts only while a byte was read within the last heartbeat interval, or heartbeats are
+    /// off, so a frozen node is left to the heartbeat timeout.
     /// Like any reconnect, this costs the client its exclusive queues and unsettled deliveries.
     bool leave_silent_node = false;
 };

@@ -106,3 +106,18 @@ TEST_CASE("timers of what was answered are dropped up to the first that is await
     times.drop_replies_until([](const deadlines::timer&) { return false; });
     CHECK_FALSE(times.pop_late_reply());
 }
+
+TEST_CASE("the peer is quiet after one interval without bytes, if we read and expect heartbeats") {
+    deadlines times{start};
+    times.received(start + 1s);
+    CHECK(times.peer_quiet_since(start + 1h) == never);
+    times.set_heartbeat(5s);
+    times.sent(start + 4s);
+    CHECK(times.peer_quiet_since(start + 6s) == never);
+    CHECK(times.peer_quiet_since(start + 6001ms) == start + 1s);
+    times.set_reading(false, start + 5s);
+    CHECK(times.peer_quiet_since(start + 65s) == never);
+    times.set_reading(true, start + 65s);
+    CHECK(times.peer_quiet_since(start + 66s) == never);
+    CHECK(times.peer_quiet_since(start + 67s) == start + 61s);
+}

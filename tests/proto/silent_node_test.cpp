@@ -110,6 +110,16 @@ TEST_CASE_FIXTURE(watched_client, "an alarm is no silence, and the wait begins a
     CHECK(leaves_on_time());
 }
 
+TEST_CASE_FIXTURE(watched_client, "the wait is suspended while the node sends no heartbeats") {
+    publish();
+    CHECK_FALSE(leaves_within(10s));
+    connection.is_frozen = true;
+    CHECK_FALSE(leaves_within(5min));
+    connection.is_frozen = false;
+    CHECK_FALSE(leaves_within(4s));
+    CHECK(leaves_within(2s));
+}
+
 TEST_CASE_FIXTURE(watched_client, "a stalled process does not blame its node") {
     publish();
     CHECK_FALSE(leaves_within(2s));

@@ -179,6 +179,9 @@ class connection {
     std::uint16_t channel_max() const { return terms_.channel_max; }
     std::uint32_t frame_max() const { return terms_.frame_max; } ///< bytes; 0: no limit
     std::chrono::seconds heartbeat() const { return deadlines_.heartbeat(); }
+    /// When the peer's last bytes came, if it has sent none for more than a heartbeat interval.
+    /// Otherwise `never`, also while heartbeats or reading are off.
+    time_point peer_quiet_since(time_point now) const { return deadlines_.peer_quiet_since(now); }
     const table& server_properties() const { return server_.properties; }
     bool blocked() const { return blocked_at_ != never; }
     std::size_t queued_bytes() const { return output_.queued(); }

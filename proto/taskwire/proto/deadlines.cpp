@@ -23,6 +23,12 @@ bool deadlines::peer_is_dead() const {
     return heartbeat_.count() != 0 && peer_time() - last_received_ >= 2 * heartbeat_;
 }
 
+time_point deadlines::peer_quiet_since(time_point now) const {
+    const time_point received_at = last_received_ + unread_for_;
+    const bool is_quiet = heartbeat_.count() != 0 && is_reading_ && now - received_at > heartbeat_;
+    return is_quiet ? received_at : never;
+}
+
 std::optional<deadlines::timer> deadlines::pop_late(ring<timer>& timers) const {
     if (timers.empty() || timers.front().at > peer_time())
         return std::nullopt;

@@ -44,6 +44,8 @@ class deadlines {
     std::chrono::seconds heartbeat() const { return heartbeat_; }
     bool heartbeat_is_due() const;
     bool peer_is_dead() const;
+    /// When the peer's last bytes came, if it has sent none for more than T; otherwise `never`.
+    time_point peer_quiet_since(time_point now) const;
 
     /// Timers of a kind must have the same `timeout`: the first to start is then the first late.
     void expect_reply(channel_id channel, request_id request, duration timeout) {

@@ -37,16 +37,18 @@ void silent_node_detector::on_channel_closed(channel_id channel) {
 }
 
 /// A check that comes late counts for two intervals at most: the process was stalled, and the
-/// confirms may be waiting in its socket.
+/// confirms may be waiting in its socket. A frozen node suspends the wait and does not restart it,
+/// because a heartbeat of a node that is cut off can be late, too.
 bool silent_node_detector::on_check(const connection_sample& connection, time_point now) {
     if (!is_waiting())
         return false;
     const duration elapsed = std::min(now - std::exchange(checked_at_, now), 2 * check_interval());
+    const duration counted = connection.is_frozen ? duration::zero() : elapsed;
     const bool is_silent =
         !std::exchange(is_excused_, connection.is_held_up) && !connection.is_held_up;
     bool is_overdue = false;
     for (entry& each : messages_) {
-        each.silence = is_silent && each.is_written ? each.silence + elapsed : duration::zero();
+        each.silence = is_silent && each.is_written ? each.silence + counted : duration::zero();
         each.is_written = each.end_offset <= connection.written_bytes;
         is_overdue =
             is_overdue || (each.silence > duration::zero() && each.silence >= each.patience);

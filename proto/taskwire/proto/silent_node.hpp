@@ -17,6 +17,9 @@ namespace taskwire::proto {
 /// on the connection was answered in that time. A message no longer counts once a later one is
 /// answered, because then only its queue is slow.
 ///
+/// Time does not count while the node sends no heartbeats either. Such a node is frozen, perhaps
+/// with its whole site, and the heartbeat timeout decides how long the client waits for it.
+///
 /// The queue may lack a majority on every node. So the client tries each host once, and then stays
 /// until a message is confirmed.
 ///
@@ -34,6 +37,8 @@ class silent_node_detector {
         std::uint64_t written_bytes = 0;
         /// No confirm can arrive: the broker has an alarm, or the client is not reading.
         bool is_held_up = false;
+        /// Heartbeats are on, and no byte was read within the last interval.
+        bool is_frozen = false;
     };
 
     explicit silent_node_detector(std::size_t host_count) : host_count_(host_count) {}

@@ -138,6 +138,13 @@ TEST_CASE_FIXTURE(client_of_three_hosts, "a publisher stays on a silent node") {
     CHECK(node.connection_count == 1);
 }
 
+TEST_CASE_FIXTURE(client_of_three_hosts, "a frozen node is left only at the heartbeat timeout") {
+    options.connect.protocol.heartbeat = 2s; // the scripted node sends none
+    open_with_timeout(6s);
+    const auto outcome = publish();
+    CHECK(await<client_event::lost>().why.code == errc::heartbeat_missed);
+}
+
 TEST_CASE_FIXTURE(client_of_three_hosts, "a publisher stays during an alarm") {
     open_with_timeout(6s);
     auto outcome = publish();

@@ -53,7 +53,8 @@ void confirm_watch::check() {
     if (!connection || connection->has_ended())
         return;
     const bool is_held_up = connection->machine().blocked() || !connection->is_reading();
-    if (detector_.on_check({connection->written_bytes(), is_held_up}, now()))
+    const bool is_frozen = connection->machine().peer_quiet_since(now()) != never;
+    if (detector_.on_check({connection->written_bytes(), is_held_up, is_frozen}, now()))
         connection->drop(errc::confirms_missed);
     else
         schedule_check();
