@@ -53,11 +53,16 @@ struct recovered {
 
 /// All that was `refused_for_now` has been restored, or is given up. After another loss `recovered`
 /// tells of it instead.
+///
+/// A binding whose exchange is missing is listed in `failures`, but still retried: see
+/// `recovery_options::retry_missing_bindings`. A further `completed` reports how that ends.
 struct completed {
     std::size_t restored = 0; ///< of exchanges, queues and bindings
     std::size_t consumers = 0;
     std::vector<recovered::failure> failures;
     std::vector<recovered::renamed_queue> renamed;
+    /// The `what` of each binding that was reported as a failure, and is now restored.
+    std::vector<std::string> rebound{};
 };
 
 } // namespace client_event

@@ -60,6 +60,11 @@ struct refusing_topology {
         return go_on(refused);
     }
 
+    lines rebind(const refusals& refused = {}) {
+        record.begin_rebind();
+        return go_on(refused);
+    }
+
     q::declare_ok reply{.queue = "amq.gen-1"};
 };
 
@@ -200,6 +205,73 @@ TEST_CASE("a binding waits for an exchange that another program declares") {
     CHECK(texts_of(d.record.replay().failures) == lines{binding}); // in the end it is told
     CHECK(d.record.is_complete());
     CHECK(d.replay().size() == d.record.size()); // and tried again after the next loss
+}
+
+TEST_CASE("bindings that have failed for a missing exchange are tried until they succeed") {
+    refusing_topology d;
+    d.note(q::bind{"jobs", "late", "1", {}});
+    d.note(q::bind{"jobs", "late", "2", {}});
+    const auto bindings = d.replay();
+    const refusals refused{{bindings[0], no_exchange}, {bindings[1], no_exchange}};
+    d.replay(refused);
+    CHECK_FALSE(d.record.awaits_exchange());
+    d.retry(refused, true);
+    CHECK(d.rebind(refused) == lines{bindings[0]}); // one asks for both
+    CHECK(d.record.replay().failures.empty());
+    CHECK(d.record.is_complete());
+    REQUIRE(d.record.awaits_exchange());
+
+    SUBCASE("also after a temporary refusal") {
+        CHECK(d.rebind({{bindings[0], node_down}}) == bindings);
+        CHECK(d.record.replay().failures.empty());
+        CHECK(d.record.replay().rebound.size() == 1);
+        CHECK(d.rebind() == lines{bindings[0]});
+    }
+    SUBCASE("also after a pass that was abandoned") {
+        d.record.begin_rebind();
+        REQUIRE(d.record.next_step());
+        d.record.abandon_rebind();
+        CHECK(d.go_on().empty());
+        CHECK(d.rebind() == bindings);
+    }
+    SUBCASE("or are refused for another reason") {
+        d.rebind({{bindings[0], {reply_code::access_refused, "no", true, q::bind::id}}});
+        CHECK(texts_of(d.record.replay().failures) == lines{bindings[0]});
+    }
+    SUBCASE("or are removed") {
+        d.note(q::delete_{.queue = "jobs"});
+    }
+    SUBCASE("or a new connection takes over") {
+        d.replay(refused);
+        CHECK(texts_of(d.record.replay().put_off) == bindings);
+    }
+    CHECK_FALSE(d.record.awaits_exchange());
+}
+
+TEST_CASE("a rebind declares an exchange of our own again, and reports its refusal only once") {
+    refusing_topology d;
+    d.note(x::declare{.exchange = "late", .type = "fanout"});
+    d.note(q::bind{"jobs", "late", "", {}});
+    const auto all = d.replay();
+    const refusals refused{{all[0], {reply_code::access_refused, "no", true, x::declare::id}},
+                           {all[1], no_exchange}};
+    d.replay(refused);
+    CHECK(d.rebind(refused) == lines{all[1], all[0], all[1]});
+    CHECK(d.record.replay().failures.empty());
+    CHECK(d.rebind() == lines{all[1]});
+    CHECK_FALSE(d.record.awaits_exchange());
+}
+
+TEST_CASE("a binding does not await an exchange that is set aside") {
+    refusing_topology d;
+    d.note(x::declare{.exchange = "late", .type = "x-random"});
+    d.note(q::bind{"jobs", "late", "", {}});
+    d.record.begin_replay();
+    REQUIRE(d.record.next_step());
+    d.record.step_was_fatal(unknown_type);
+    d.replay({{"queue.bind queue=jobs exchange=late", no_exchange}});
+    CHECK(d.record.replay().failures.size() == 2);
+    CHECK_FALSE(d.record.awaits_exchange());
 }
 
 TEST_CASE("a binding does not wait for an exchange of our own that was refused, nor for a queue") {

@@ -43,12 +43,15 @@ struct recovery_options {
 
     /// How long to retry what a broker may refuse only for a while: a login (403, 530) after a
     /// successful one, a connection above a limit, queues that the lost connection still holds or
-    /// whose node is down, bindings to an exchange that another program has yet to declare. A
-    /// refusal after that is final. Zero: every refusal is.
+    /// whose node is down. A refusal after that is final. Zero: every refusal is.
     std::chrono::milliseconds retry_refused_for{180'000};
 
     /// Retry also after errors that are expected to last; see `is_fatal`.
     bool retry_fatal = false;
+
+    /// Retry a binding whose exchange is missing for as long as the client lives. It is reported as
+    /// a failure after `retry_refused_for` in any case. If false, only a reconnect tries it again.
+    bool retry_missing_bindings = true;
 };
 
 /// The state of `recovery`.

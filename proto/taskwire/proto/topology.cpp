@@ -263,6 +263,7 @@ void topology::drop_binding(place which, node_keys& doomed) {
     const auto found = entries_.find(which);
     const auto dropped = std::move(found->second);
     entries_.erase(found);
+    unbound_.erase(which);
     const auto ends = parse_binding(dropped);
     bindings_.erase(key_of(ends));
     const auto source_key = key_of(kind::exchange, ends.source);

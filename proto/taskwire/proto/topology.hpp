@@ -28,7 +28,8 @@ namespace taskwire::proto {
 /// What the broker refuses only for a while is put off until `begin_retry`, with what depends on
 /// it; so is a binding whose exchange is missing, if another program declares that one. An entry
 /// for which the broker closed the connection is set aside: each replay reports it, and none sends
-/// it until it is declared anew.
+/// it until it is declared anew. A binding that has failed for a missing exchange is reported once,
+/// and `begin_rebind` tries it again.
 ///
 /// The broker may notice the old connection's end in the middle of a replay, and then deletes
 /// auto-delete queues and exchanges that the replay has already declared. So when a step or a
@@ -65,6 +66,7 @@ class topology {
         std::vector<failure> failures;
         std::vector<failure> put_off;
         std::vector<renaming> renamings;
+        std::vector<encoded_method> rebound; ///< bindings that had failed for a missing exchange
     };
 
     // what happened
@@ -89,6 +91,13 @@ class topology {
     /// Replays what was put off, on the same connection.
     void begin_retry(bool is_last);
     bool is_complete() const { return put_off_.empty(); }
+    /// Has a binding failed on this connection because its exchange is missing?
+    bool awaits_exchange() const { return !unbound_.empty(); }
+    /// Replays those bindings; needs `is_complete`. It reports only those that succeed, or that the
+    /// broker refuses for another lasting reason.
+    void begin_rebind();
+    /// Leaves the rest of those bindings to the next `begin_rebind`.
+    void abandon_rebind();
     /// Will the next retry declare that queue? Its consumers must wait for it.
     bool is_put_off(std::string_view queue) const;
     /// The next request to send; nullopt when the replay is over. Returns the same request until
@@ -205,6 +214,8 @@ class topology {
     bool repeat(kind type, std::string_view name);
     bool repeat_missing_end(const entry& refused, const close_reason& reason);
     bool may_pass(const entry& refused, const close_reason& why) const;
+    bool lacks_exchange(const entry& refused, const close_reason& reason) const;
+    bool keeps_waiting(const entry& refused, const close_reason& reason);
     bool may_still_come(std::string_view exchange) const;
     bool is_server_named(const entry& declared) const;
     std::vector<place> later_bindings(const entry& declared) const;
@@ -224,12 +235,14 @@ class topology {
     std::set<place> restored_;                ///< what it has sent with success
     std::set<place> skipped_;                 ///< cannot succeed in this replay, and were reported
     std::set<place> put_off_;                 ///< to be tried again
+    std::set<place> unbound_;                 ///< bindings that have failed for a missing exchange
     std::map<place, unsigned> repeat_counts_; ///< of declarations that this replay found missing
     std::set<place> pinned_;                  ///< auto-delete entities that this connection uses
     std::map<std::string, guard_state> guards_; ///< by exchange; they outlive a connection
     std::optional<guard_step> guard_step_;      ///< its result is due before that of `step_`
     bool uses_guards_ = false;
     bool is_retry_ = false;
+    bool is_rebind_ = false;
     bool is_last_ = false;
     report report_;
 };

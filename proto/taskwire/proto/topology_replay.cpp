@@ -43,6 +43,7 @@ void topology::begin_pass(bool is_last) {
     step_ = 0;
     step_due_ = false;
     replay_end_ = next_place_;
+    is_rebind_ = false;
     is_last_ = is_last;
 }
 
@@ -51,6 +52,7 @@ void topology::begin_replay(bool is_last) {
     is_retry_ = false;
     last_.clear();
     pinned_.clear();
+    unbound_.clear();
     for (const auto& [which, each] : entries_)
         if (each.set_aside)
             report_.failures.push_back({method_at(which), *each.set_aside});
@@ -63,6 +65,17 @@ void topology::begin_retry(bool is_last) {
     begin_pass(is_last);
     is_retry_ = true;
     unsent_ = std::move(put_off);
+}
+
+void topology::begin_rebind() {
+    begin_pass(/*is_last=*/true);
+    is_retry_ = is_rebind_ = true;
+    unsent_ = unbound_;
+}
+
+void topology::abandon_rebind() {
+    unsent_.clear();
+    step_due_ = false;
 }
 
 std::optional<encoded_method> topology::next_step() {
@@ -176,6 +189,8 @@ std::optional<topology::renaming> topology::step_succeeded(std::string_view repl
     const auto found = entries_.find(step_);
     if (found == entries_.end())
         return std::nullopt;
+    if (unbound_.erase(step_) != 0 && is_rebind_)
+        report_.rebound.push_back(method_at(step_));
     if (found->second.is_binding()) {
         const auto ends = parse_binding(found->second);
         if (!may_vanish(destination_kind(ends.what), ends.destination))
@@ -206,6 +221,37 @@ bool topology::may_pass(const entry& refused, const close_reason& why) const {
         return false;
     return why.code != reply_code::resource_locked || refused.what != role::queue ||
            decoded<q::declare>(refused.arguments).exclusive;
+}
+
+/// False also if an exchange of the binding is set aside: the broker cannot create that one.
+bool topology::lacks_exchange(const entry& refused, const close_reason& reason) const {
+    if (!refused.is_binding() || !names_missing_exchange(reason))
+        return false;
+    const auto is_set_aside = [this](std::string_view exchange) {
+        const place declaration = nodes_.at(key_of(kind::exchange, exchange)).declared;
+        return declaration != 0 && entries_.at(declaration).set_aside;
+    };
+    const auto ends = parse_binding(refused);
+    return !is_set_aside(ends.source) &&
+           (refused.what == role::queue_binding || !is_set_aside(ends.destination));
+}
+
+/// True if a refusal during a rebind is not reported. A repeated declaration leaves that to its
+/// binding. The broker logs each refusal, so one binding asks for all that need the same exchange.
+bool topology::keeps_waiting(const entry& refused, const close_reason& reason) {
+    if (!refused.is_binding())
+        return true;
+    if (!unbound_.contains(step_))
+        return false;
+    if (!names_missing_exchange(reason))
+        return may_pass_when_restoring(reason) || reason.code == errc::channels_exhausted;
+    if (refused.what == role::queue_binding) { // else either of two exchanges may be missing
+        const node& source = nodes_.at(key_of(kind::exchange, parse_binding(refused).source));
+        for (const place position : source.bindings)
+            if (unbound_.contains(position))
+                unsent_.erase(position);
+    }
+    return true;
 }
 
 /// After a restart of the broker each program declares its exchanges anew, some later than others.
@@ -324,7 +370,15 @@ void topology::step_failed(const close_reason& why) {
         return; // it was only repeated as a precaution
     restored_.erase(step_);
     report_.restored = restored_.size();
+    if (is_rebind_ && keeps_waiting(found->second, why)) {
+        skipped_.insert(step_);
+        return;
+    }
     const bool waits = may_pass(found->second, why);
+    if (!waits && lacks_exchange(found->second, why))
+        unbound_.insert(step_);
+    else
+        unbound_.erase(step_);
     auto& told = waits ? report_.put_off : report_.failures;
     const auto note = [&](place which) {
         told.push_back({method_at(which), why});

@@ -154,6 +154,59 @@ TEST_CASE_FIXTURE(client_of_three_hosts, "a publisher stays during an alarm") {
     CHECK(node.connection_count == 1);
 }
 
+namespace {
+
+/// A client that has reported the failure of its binding, because the exchange is missing.
+struct client_without_exchange : node_and_client {
+    void lose_exchange() {
+        options.recovery.retry_refused_for = 1ms;
+        open();
+        declare_and_bind("jobs");
+        node.refusals["queue.bind"] = {404, "NOT_FOUND - no exchange 'events' in vhost '/'", 50,
+                                       20};
+        lose();
+        const auto report = await<completed>();
+        REQUIRE(report.failures.size() == 1);
+        CHECK(report.failures[0].what == "queue.bind jobs to events");
+    }
+    /// Lets the client's timers run, by means of a request that times out.
+    void await_timeout() {
+        node.dead_queues = {"dead"};
+        CHECK_THROWS(request(spec::queue::declare{.queue = "dead", .passive = true}));
+    }
+};
+
+} // namespace
+
+TEST_CASE_FIXTURE(client_without_exchange, "a failed binding is retried until its exchange comes") {
+    lose_exchange();
+    const int attempt_count = node.received["queue.bind"];
+    node.serve_until([&] { return node.received["queue.bind"] >= attempt_count + 3; });
+    node.refusals.clear();
+    const auto report = await<completed>();
+    CHECK(report.rebound == std::vector<std::string>{"queue.bind jobs to events"});
+    CHECK(report.failures.empty());
+    CHECK(node.connection_count == 2);
+}
+
+TEST_CASE_FIXTURE(client_without_exchange, "a failed binding is not retried") {
+    options.connect.protocol.request_timeout = 1s;
+    SUBCASE("without retry_missing_bindings") {
+        options.recovery.retry_missing_bindings = false;
+        lose_exchange();
+    }
+    SUBCASE("during an alarm") {
+        lose_exchange();
+        node.raise_alarm();
+        request(spec::basic::qos{}); // its answer follows the alarm
+        request(spec::basic::qos{}); // the node has now seen what was under way
+    }
+    const int attempt_count = node.received["queue.bind"];
+    await_timeout();
+    CHECK(node.received["queue.bind"] == attempt_count);
+    CHECK(node.connection_count == 2);
+}
+
 TEST_CASE_FIXTURE(node_and_client, "twenty silent queues block one channel, and keep the host") {
     node.channel_max = 4;
     open();

@@ -215,6 +215,7 @@ asio::awaitable<void> connection_pool::log_in(purpose use, connection_ptr attemp
     }
     client_options options = *recovery;
     options.connect = broker_options;
+    options.recovery.retry_missing_bindings = false; // connection_watch reports them as given up
     options.on_event = [this, weak = std::weak_ptr(attempt),
                         report = recovery->on_event](const any_client_event& event) {
         if (const connection_ptr pooled = weak.lock())

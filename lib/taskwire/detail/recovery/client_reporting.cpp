@@ -26,7 +26,14 @@ void log_event(completion_queue& to, const client_event::recovered& event) {
 }
 
 void log_event(completion_queue& to, const client_event::completed& event) {
+    for (const std::string& binding : event.rebound)
+        log(to, log_level::info, "restored: " + binding);
     log_refusals(to, log_level::error, "not restored: ", event.failures);
+}
+
+/// Follows the first of `count` items.
+std::string mention_others(std::size_t count) {
+    return count == 1 ? "" : " (and " + std::to_string(count - 1) + " more)";
 }
 
 /// What an event reports as given up, in one line; empty if nothing is.
@@ -35,9 +42,8 @@ std::string summarize_failures(const Event& event) {
     if constexpr (requires { event.failures; }) {
         if (!event.failures.empty()) {
             const auto& first = event.failures.front();
-            const auto other_count = event.failures.size() - 1;
             return "not restored after a reconnect: " + first.what + ": " + describe(first.why) +
-                   (other_count == 0 ? "" : " (and " + std::to_string(other_count) + " more)");
+                   mention_others(event.failures.size());
         }
     }
     return {};
@@ -77,6 +83,10 @@ void client_core::execute(restoration_action::report& action) {
             print_if_unobserved(summarize_failures(each));
         },
         event);
+    if (const auto* completed = std::get_if<client_event::completed>(&event);
+        completed != nullptr && !completed->rebound.empty())
+        print_if_unobserved("restored: " + completed->rebound.front() +
+                            mention_others(completed->rebound.size()));
     if (options_.on_event)
         queue_->push([self = shared_from_this(), event = std::move(event)] {
             self->options_.on_event(event);

@@ -12,6 +12,7 @@ namespace taskwire::detail {
 restoration::restoration(const proto::recovery_options& options,
                          std::chrono::milliseconds request_timeout, std::uint64_t seed)
     : retry_refused_for_(options.retry_refused_for),
+      retries_missing_bindings_(options.retry_missing_bindings),
       request_timeout_(request_timeout),
       recovery_(options, seed) {}
 
@@ -165,10 +166,15 @@ void restoration::follow(const proto::recovery_action::wait& action, time_point 
 }
 
 void restoration::follow(const proto::recovery_action::replay& action, time_point now) {
-    pass_ = action;
+    is_rebinding_ = action.only_refused && is_complete_;
+    if (!is_rebinding_)
+        pass_ = action;
     phase_ = phase::topology;
     retry_at_ = never;
-    if (pass_.only_refused) {
+    if (is_rebinding_) {
+        pass_.only_refused = true;
+        topology_.begin_rebind();
+    } else if (pass_.only_refused) {
         topology_.begin_retry(pass_.is_last);
     } else {
         report_ = {};
@@ -190,9 +196,9 @@ void restoration::end_pass(time_point now) {
         if (entry.state == state::overdue)
             report_refusal(entry, silent);
     });
-    const bool is_complete =
-        topology_.is_complete() && !consumers_.has(state::put_off, state::overdue);
-    advance(proto::recovery_event::replayed{is_complete}, now);
+    is_complete_ = topology_.is_complete() && !consumers_.has(state::put_off, state::overdue);
+    const bool awaits_exchange = retries_missing_bindings_ && topology_.awaits_exchange();
+    advance(proto::recovery_event::replayed{is_complete_ && !awaits_exchange}, now);
 }
 
 /// After `recovered`, the report collects the results of the retries, for `completed`.
@@ -208,12 +214,20 @@ void restoration::follow(const proto::recovery_action::done& action, time_point 
             report.outage = std::chrono::duration_cast<std::chrono::milliseconds>(now - lost_at_);
             push(restoration_action::report{std::move(report)});
         }
-    } else if (retry_at_ == never) {
-        push(restoration_action::report{client_event::completed{report_.restored, report_.consumers,
-                                                                std::move(report_.failures),
-                                                                std::move(report_.renamed)}});
+    } else if (is_complete_) {
+        report_completion();
     }
     push(restoration_action::ready{});
+}
+
+/// A rebinding pass that has changed nothing is not reported.
+void restoration::report_completion() {
+    auto report = std::exchange(report_, {});
+    if (is_rebinding_ && rebound_.empty() && report.failures.empty() && report.renamed.empty())
+        return;
+    push(restoration_action::report{
+        client_event::completed{report.restored, report.consumers, std::move(report.failures),
+                                std::move(report.renamed), std::exchange(rebound_, {})}});
 }
 
 void restoration::follow(const proto::recovery_action::give_up& action, time_point /*now*/) {

@@ -30,7 +30,8 @@ namespace taskwire::detail {
 ///
 /// `proto::recovery` decides when and where to connect. On the new connection, a *pass* restores
 /// the topology one step at a time, and then the *members*: publishers first, then consumers. What
-/// the broker refuses for a while is put off, and further passes try it again.
+/// the broker refuses for a while is put off, and further passes try it again. When those
+/// have ended, *rebinding* passes go on for the bindings whose exchange is still missing.
 ///
 /// A request to a durable classic queue on a crashed node blocks its channel for 60 s: the queue is
 /// *silent*. A slow broker looks the same, and there the queue may not exist yet. So a silent
@@ -136,6 +137,7 @@ class restoration {
     void follow(const proto::recovery_action::give_up& action, time_point now);
     void forget_connection();
     void end_pass(time_point now);
+    void report_completion();
     bool leaves_connection(const failure& fault, responder asked);
     void set_wait(wait subject, time_point end = never);
     void release(proto::channel_id channel);
@@ -170,6 +172,7 @@ class restoration {
     bool is_channel_blocked(const consumer& entry, time_point now) const;
 
     std::chrono::milliseconds retry_refused_for_;
+    bool retries_missing_bindings_;
     std::chrono::milliseconds request_timeout_;
     proto::recovery recovery_;
     proto::topology topology_;
@@ -196,12 +199,15 @@ class restoration {
     silence silence_ = silence::none;
     bool is_cause_left_out_ = false; ///< the request that caused this loss will not be repeated
     proto::recovery_action::replay pass_;
+    bool is_complete_ = false; ///< the last pass has put nothing off
+    bool is_rebinding_ = false;
     phase phase_ = phase::none;
     step step_;
     wait wait_ = wait::none;
     time_point wait_end_ = never;
     std::uint64_t probe_count_ = 0;
     client_event::recovered report_;
+    std::vector<std::string> rebound_; ///< for the next `completed`
 };
 
 } // namespace taskwire::detail

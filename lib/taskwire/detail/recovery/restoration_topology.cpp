@@ -42,7 +42,10 @@ bool blames_declaration(const close_reason& reason, const std::string& queue) {
 } // namespace
 
 /// Sends one request at a time. A refusal closes the channel, so the next step gets another.
+/// During an alarm the broker answers nothing, and a missing exchange must not cost the connection.
 void restoration::send_step(proto::channel_id channel, time_point now) {
+    if (is_rebinding_ && connection_->blocked())
+        topology_.abandon_rebind();
     auto method = topology_.next_step();
     if (!method) {
         release(channel);
@@ -71,7 +74,9 @@ void restoration::send_step(proto::channel_id channel, time_point now) {
 void restoration::on_step_channel(proto::channel_id channel, const failure& fault, time_point now) {
     if (!is_connected())
         return;
-    if (fault.code == errc::channels_exhausted) // members hold all channels, and keep them
+    const bool is_held_up =
+        is_rebinding_ && fault.code == errc::request_timed_out && connection_->blocked();
+    if (fault.code == errc::channels_exhausted || is_held_up) // members keep their channels
         topology_.step_failed(reason_of(fault));
     else if (fault)
         return push(restoration_action::disconnect{});
@@ -161,6 +166,8 @@ void restoration::report_topology() {
         prepend(report_.refused_for_now, replay.put_off);
     for (const auto& each : replay.renamings)
         report_.renamed.push_back({each.old_name, each.new_name});
+    for (const auto& binding : replay.rebound)
+        rebound_.push_back(describe_step(binding));
 }
 
 } // namespace taskwire::detail
