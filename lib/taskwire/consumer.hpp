@@ -142,7 +142,8 @@ class consumer : public detail::settling<consumer> {
     }
 
     /// Sends a request on the consumer's channel. Deliveries that the broker sent before its reply
-    /// come first. Completes with (error, reply<Method>).
+    /// come first. A `client` restores what it declares or binds, as with `client::request`.
+    /// Completes with (error, reply<Method>).
     template <proto::requestable Method, class Token = asio::use_awaitable_t<>>
         requires detail::co_await_safe<Method>
     auto request(const Method& method, Token&& token = {}) const {

@@ -62,9 +62,9 @@ class publisher : public detail::settling<publisher> {
     template <class Token = asio::use_awaitable_t<>>
     auto ready(Token&& token) const;
 
-    /// Sends a request on the publisher's channel. What it declares or binds is not restored after
-    /// a loss: use `client::request` for that. A refusal by the broker closes the channel, and with
-    /// it the publisher, unless a `client` keeps that. Completes with (error, reply<Method>).
+    /// Sends a request on the publisher's channel. A `client` restores what it declares or binds,
+    /// as with `client::request`. A refusal by the broker closes the channel, and with it the
+    /// publisher, unless a `client` keeps that. Completes with (error, reply<Method>).
     template <proto::requestable Method, class Token = asio::use_awaitable_t<>>
         requires detail::co_await_safe<Method>
     auto request(const Method& method, Token&& token = {}) const {

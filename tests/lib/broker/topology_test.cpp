@@ -61,6 +61,28 @@ TEST_SUITE("topology") {
         CHECK(with.count(queue) == 0);
     }
 
+    TEST_CASE("a consumer's own bindings follow its server-named queue through reconnects") {
+        restored with{shared_broker()};
+        const std::string queue{
+            take(with.near.request(q::declare{.durable = false, .exclusive = true}, use_future))
+                ->queue};
+        const auto from = take(with.near.open_consumer(queue, {}, use_future));
+        const auto to = take(with.near.open_publisher({}, use_future));
+        const auto is_routed = [&] {
+            const b::publish event{
+                .exchange = "amq.direct", .routing_key = "own binding", .mandatory = true};
+            return take(to.publish(event, {}, "event", use_future)).confirmed();
+        };
+        take(from.request(q::bind{queue, "amq.direct", "own binding"}, use_future));
+        with.lose();
+        CHECK(with.seen.recovered().restored == 2);
+        CHECK(is_routed());
+        take(from.request(q::unbind{queue, "amq.direct", "own binding"}, use_future));
+        with.lose();
+        CHECK(with.seen.recovered().restored == 1);
+        CHECK_FALSE(is_routed());
+    }
+
     TEST_CASE("a missing queue is 404") {
         on_broker with;
         const auto channel = with.open_channel();

@@ -207,6 +207,30 @@ TEST_CASE_FIXTURE(client_without_exchange, "a failed binding is not retried") {
     CHECK(node.connection_count == 2);
 }
 
+TEST_CASE_FIXTURE(node_and_client, "what a publisher or a consumer declares is restored") {
+    open();
+    int recorded_count = 1;
+    SUBCASE("by default") {}
+    SUBCASE("but not for the tools") {
+        std::promise<void> is_set;
+        asio::post(program.get_executor(), [&] {
+            program.shared().core()->ignore_member_requests();
+            is_set.set_value();
+        });
+        is_set.get_future().get();
+        sender = node.serve(program.open_publisher({}, use_future));
+        recorded_count = 0;
+    }
+    consume("jobs");
+    node.serve(sender.request(spec::exchange::declare{.exchange = "events"}, use_future));
+    node.serve(sender.request(spec::queue::declare{.queue = "jobs", .durable = true}, use_future));
+    node.serve(consumers[0].request(spec::queue::bind{"jobs", "events"}, use_future));
+    lose();
+    await<recovered>();
+    for (const auto* method : {"exchange.declare", "queue.declare", "queue.bind"})
+        CHECK(node.received[method] == recorded_count);
+}
+
 TEST_CASE_FIXTURE(node_and_client, "twenty silent queues block one channel, and keep the host") {
     node.channel_max = 4;
     open();

@@ -226,6 +226,9 @@ asio::awaitable<void> connection_pool::log_in(purpose use, connection_ptr attemp
             make_room(to_error(lost->why));
     };
     attempt->recovering = co_await client::open(strand_, options);
+    // A control channel is a publisher. A reconnect must not bring back the leases and pause
+    // markers that it has declared, which other connections delete.
+    attempt->recovering.shared().core()->ignore_member_requests();
 }
 
 connect_options connection_pool::options_for(purpose use, const connection_ptr& connection) {

@@ -108,6 +108,8 @@ void consumer_core::request(proto::encoded_method method, operation_id operation
                             reply_callback done) {
     if (!channel_)
         return done({errc::channel_closed}, nullptr);
+    if (keeper_.send_request)
+        return keeper_.send_request(*channel_, std::move(method), operation, std::move(done));
     channel_->request(std::move(method), operation, std::move(done));
 }
 

@@ -88,6 +88,9 @@ class consumer_core : public std::enable_shared_from_this<consumer_core> {
         std::function<void()> on_begun;   ///< the first basic.consume goes out
         std::function<void()> on_unbound; ///< it needs another channel of the same connection
         std::function<void()> on_ended;
+        /// Sends the program's requests, so that the client can restore what they declare.
+        std::function<void(channel_core&, proto::encoded_method, operation_id, reply_callback)>
+            send_request{};
         const proto::topology* topology = nullptr;
         std::chrono::milliseconds retry_refused_for{0};
     };

@@ -407,6 +407,8 @@ void publisher_core::request(proto::encoded_method method, operation_id operatio
                              reply_callback done) {
     if (!channel_)
         return done({errc::channel_closed}, nullptr);
+    if (keeper_.send_request)
+        return keeper_.send_request(*channel_, std::move(method), operation, std::move(done));
     channel_->request(std::move(method), operation, std::move(done));
 }
 

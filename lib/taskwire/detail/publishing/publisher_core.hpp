@@ -52,6 +52,9 @@ class publisher_core : public std::enable_shared_from_this<publisher_core> {
     struct keeper {
         std::function<void()> on_unbound;
         std::function<void()> on_ended;
+        /// Sends the program's requests, so that the client can restore what they declare.
+        std::function<void(channel_core&, proto::encoded_method, operation_id, reply_callback)>
+            send_request{};
     };
     void keep(keeper by) { keeper_ = std::move(by); }
     /// Reports every message and confirm to `watch`, unless that is null.

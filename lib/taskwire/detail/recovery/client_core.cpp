@@ -189,7 +189,8 @@ void client_core::open_publisher(const publisher_options& options, operation_id 
                     [this, id] {
                         restoration_.on_ended(id);
                         publishers_.erase(id);
-                    }});
+                    },
+                .send_request = requests_.sender_for(id)});
     core->report_to(confirm_watch_);
     publishers_.emplace(id, member<publisher_core>{std::move(core), operation, std::move(done)});
     execute_actions();
@@ -209,6 +210,7 @@ void client_core::open_consumer(consumer_request what, operation_id operation,
                         restoration_.on_ended(id);
                         consumers_.erase(id);
                     },
+                .send_request = requests_.sender_for(id),
                 .topology = &restoration_.topology(),
                 .retry_refused_for = options_.recovery.retry_refused_for});
     consumers_.emplace(id, member<consumer_core>{std::move(core), operation, std::move(done)});

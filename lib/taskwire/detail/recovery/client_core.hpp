@@ -61,6 +61,8 @@ class client_core : public std::enable_shared_from_this<client_core> {
     void request(proto::encoded_method method, operation_id operation, reply_callback done) {
         requests_.request(std::move(method), operation, std::move(done));
     }
+    /// For the tools: does not record the requests of publishers and consumers that open later.
+    void ignore_member_requests() { requests_.ignore_members(); }
     /// Settles what basic.get has brought. Method: ack, nack or reject.
     template <class Method>
     settle_result settle(proto::channel_id where, const Method& method) {

@@ -139,6 +139,27 @@ void client_requests::send(proto::encoded_method method, operation_id operation,
     with_channel(operation, std::move(use));
 }
 
+client_requests::member_sender client_requests::sender_for(member_id member) {
+    if (!records_members_)
+        return {};
+    return [this, member](channel_core& channel, proto::encoded_method method,
+                          operation_id operation, reply_callback done) {
+        method = client_.restoration_.topology().with_present_name(std::move(method));
+        if (!proto::topology::is_noted(method.id))
+            return channel.request(std::move(method), operation, std::move(done));
+        reply_callback on_reply =
+            [this, owner = client_.shared_from_this(), member, channel_id = channel.id(), method,
+             done = std::move(done)](const failure& fault,
+                                     const proto::event::reply* reply) mutable {
+                if (!fault)
+                    client_.restoration_.topology().note(channel_id, method, reply->arguments);
+                client_.restoration_.on_member_request(member, channel_id);
+                done(fault, reply);
+            };
+        channel.request(std::move(method), operation, std::move(on_reply));
+    };
+}
+
 void client_requests::get(proto::encoded_method method, operation_id operation,
                           reply_callback done) {
     std::string queue{proto::decoded<spec::basic::get>(method.arguments).queue};

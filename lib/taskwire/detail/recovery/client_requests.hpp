@@ -2,6 +2,7 @@
 
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <map>
 #include <memory>
 #include <string>
@@ -10,6 +11,7 @@
 
 #include <taskwire/detail/async/completions.hpp>
 #include <taskwire/detail/async/initiate.hpp>
+#include <taskwire/detail/recovery/restoration_actions.hpp>
 #include <taskwire/proto/encoded_method.hpp>
 #include <taskwire/settle_result.hpp>
 
@@ -26,6 +28,12 @@ class client_requests {
     explicit client_requests(client_core& client);
 
     void request(proto::encoded_method method, operation_id operation, reply_callback done);
+    using member_sender =
+        std::function<void(channel_core&, proto::encoded_method, operation_id, reply_callback)>;
+    /// Sends and records the requests of a publisher or a consumer, on that member's own channel.
+    /// Empty after `ignore_members`.
+    member_sender sender_for(member_id member);
+    void ignore_members() { records_members_ = false; }
     /// Settles what basic.get has brought. Method: ack, nack or reject.
     template <class Method>
     settle_result settle(proto::channel_id channel, const Method& method);
@@ -70,6 +78,7 @@ class client_requests {
     std::map<std::uint64_t, getter> getters_; ///< by the epoch of their channel
     std::deque<waiting_request> waiting_;
     asio::steady_timer timer_;
+    bool records_members_ = true;
     bool has_warned_of_qos_ = false;
 };
 

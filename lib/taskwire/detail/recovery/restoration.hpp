@@ -61,6 +61,8 @@ class restoration {
     void on_unbound(member_id id);
     /// A consumer sends its first basic.consume.
     void on_begun(member_id id);
+    /// The topology has noted a request on the member's own channel.
+    void on_member_request(member_id id, proto::channel_id channel);
     void on_ended(member_id id);
 
     // the connection
@@ -182,6 +184,7 @@ class restoration {
     std::map<member_id, publisher> publishers_;
     std::set<member_id> awaited_publishers_; ///< by this pass; they may have ended
     consumer_states consumers_;
+    std::map<member_id, proto::channel_id> request_channels_; ///< the last of `on_member_request`
 
     // the outage
     bool has_been_ready_ = false;

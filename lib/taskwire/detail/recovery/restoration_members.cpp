@@ -69,7 +69,19 @@ void restoration::on_begun(member_id id) {
     }
 }
 
+/// The topology knows the last declared queue of a channel until the member has left that channel.
+void restoration::on_member_request(member_id id, proto::channel_id channel) {
+    const auto* entry = consumers_.find(id);
+    if (!publishers_.contains(id) && (entry == nullptr || entry->is_closed))
+        return topology_.forget_channel(channel);
+    const auto [known, is_new] = request_channels_.try_emplace(id, channel);
+    if (known->second != channel)
+        topology_.forget_channel(std::exchange(known->second, channel));
+}
+
 void restoration::on_ended(member_id id) {
+    if (const auto known = request_channels_.extract(id))
+        topology_.forget_channel(known.mapped());
     publishers_.erase(id);
     auto* entry = consumers_.find(id);
     if (entry == nullptr)
