@@ -29,6 +29,7 @@ add_library(taskwire_proto STATIC
     taskwire/proto/silent_node.cpp
     taskwire/proto/subscription.cpp
     taskwire/proto/topology.cpp
+    taskwire/proto/topology_expiry.cpp
     taskwire/proto/topology_replay.cpp
     taskwire/proto/unconfirmed.cpp
     taskwire/proto/whole_delivery.cpp

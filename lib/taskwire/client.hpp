@@ -42,11 +42,12 @@ class client : public detail::settling<client> {
                      Token&& token);
 
     /// Completes with (error, reply<Method>). What it declares or binds is restored after a loss,
-    /// until it is deleted or unbound through `request`. Each request may use another channel: a
-    /// refusal affects nothing else, and an empty queue name does not mean "the last declared".
-    /// Without a connection it fails at once, unless `client_options::request_wait` is set. What
-    /// basic.get brings is settled by `ack`, `nack` or `reject`; it stays locked until then, or
-    /// until the connection ends.
+    /// until it is deleted or unbound through `request`, or is a queue that this client has not
+    /// used for its x-expires. Each request may use another channel: a refusal affects nothing
+    /// else, and an empty queue name does not mean "the last declared". Without a connection it
+    /// fails at once, unless `client_options::request_wait` is set. What basic.get brings is
+    /// settled by `ack`, `nack` or `reject`; it stays locked until then, or until the connection
+    /// ends.
     template <proto::requestable Method, class Token = asio::use_awaitable_t<>>
         requires detail::co_await_safe<Method>
     auto request(const Method& method, Token&& token = {}) const {

@@ -16,7 +16,7 @@ taskwire_proto_test(parts codec buffers_test.cpp channel_table_test.cpp deadline
     ledger_test.cpp sasl_test.cpp unconfirmed_test.cpp whole_delivery_test.cpp block_pool_test.cpp)
 taskwire_proto_test(recovery recovery EXHAUSTIVE recovery_test.cpp left_out_test.cpp refusal_test.cpp
     topology_test.cpp topology_refusal_test.cpp stream_position_test.cpp subscription_test.cpp
-    saturating_test.cpp silent_node_test.cpp)
+    saturating_test.cpp silent_node_test.cpp topology_expiry_test.cpp)
 # Its locals would shadow a constant of recovery.hpp.
 set_source_files_properties(topology_refusal_test.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 taskwire_proto_test(legality machine legality_test.cpp)

@@ -109,7 +109,8 @@ TEST_CASE("which requests are worth noting") {
         if (topology::is_noted(method.id))
             noted.emplace_back(method.name);
     CHECK(noted == lines{"exchange.declare", "exchange.delete", "exchange.bind", "exchange.unbind",
-                         "queue.declare", "queue.bind", "queue.delete", "queue.unbind"});
+                         "queue.declare", "queue.bind", "queue.delete", "queue.unbind",
+                         "basic.get"});
 }
 
 TEST_CASE("the same declaration again takes the former one's place") {

@@ -94,7 +94,7 @@ void worker::close(time_point now) {
         close_at_ = never;
     if (id_ == 0)
         return;
-    owner_->restoration().on_ended(id_);
+    owner_->restoration().on_ended(id_, now);
     owner_->referee().on_consumer_closed(std::exchange(id_, 0));
     open_at_ = now + roll_->between(duration{0}, duration{300ms});
     if (channel_.number != 0 && owner_->machine().is_open(channel_))

@@ -34,6 +34,7 @@ bool topology::is_noted(method_id method) {
     case q::delete_::id.packed():
     case q::bind::id.packed():
     case q::unbind::id.packed():
+    case spec::basic::get::id.packed():
         return true;
     default:
         return false;
@@ -92,11 +93,14 @@ topology::binding topology::parse_binding(const entry& each) {
     return {each.what, m.source, m.destination, m.routing_key, m.arguments};
 }
 
-void topology::note(channel_id where, const encoded_method& request, std::string_view reply) {
+void topology::note(channel_id where, const encoded_method& request, std::string_view reply,
+                    time_point now) {
     if (request.id.class_id == x::declare::id.class_id)
         note_exchange(request);
     else if (request.id.class_id == q::declare::id.class_id)
         note_queue(where, request, reply);
+    note_use(where, request, now);
+    forget_expired(time_.at(now), expiring_count_max);
 }
 
 void topology::note_exchange(const encoded_method& request) {
@@ -250,6 +254,7 @@ void topology::drop_all(node_keys doomed) {
         auto& dropped = found->second;
         if (const auto first = first_names_.extract(dropped.declared))
             renamed_.erase(first.mapped());
+        set_expiry(dropped, never);
         entries_.erase(std::exchange(dropped.declared, 0));
         dropped.auto_delete = dropped.server_named = false;
         const std::vector<place> its_bindings{dropped.bindings.begin(), dropped.bindings.end()};
@@ -282,7 +287,8 @@ void topology::forget_if_empty(const std::string& node_key) {
     if (found == nodes_.end())
         return;
     const auto& each = found->second;
-    if (each.declared == 0 && each.consumers == 0 && each.bindings.empty())
+    if (each.declared == 0 && each.consumers == 0 && each.open_consumers == 0 &&
+        each.bindings.empty())
         nodes_.erase(found);
 }
 

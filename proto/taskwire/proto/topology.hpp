@@ -7,9 +7,12 @@
 #include <set>
 #include <string>
 #include <string_view>
+#include <system_error>
 #include <unordered_map>
+#include <utility>
 #include <vector>
 
+#include <taskwire/proto/connected_time.hpp>
 #include <taskwire/proto/encoded_method.hpp>
 #include <taskwire/proto/event.hpp>
 
@@ -44,6 +47,11 @@ namespace taskwire::proto {
 /// server-named queue is declared with an empty name again; its new name replaces the old one in
 /// its bindings, also where that was the routing key.
 ///
+/// A replay also drops each queue whose x-expires had run out at the loss, unless it is exclusive
+/// or has an open consumer. That time starts at the last declaration, basic.get or end of a
+/// consumer, and outages do not count. Another client may keep the queue alive for a later use, so
+/// without a loss such queues are dropped only while more than `expiring_count_max` have an expiry.
+///
 /// Every call costs O(log n) in what is recorded, or in the bindings that it drops or changes.
 /// *Lifetimes*: it owns all bytes.
 /// *Errors*: none; requests of other kinds are ignored.
@@ -69,16 +77,29 @@ class topology {
         std::vector<encoded_method> rebound; ///< bindings that had failed for a missing exchange
     };
 
+    static constexpr std::size_t expiring_count_max = 1'024;
+
     // what happened
     /// Does `note` record requests with that method?
     static bool is_noted(method_id method);
-    void note(channel_id where, const encoded_method& request, std::string_view reply_arguments);
+    /// Only queues with x-expires need `now`.
+    void note(channel_id where, const encoded_method& request, std::string_view reply_arguments,
+              time_point now = {});
+    /// A request that has failed still shows that its queue is in use, unless that was not found.
+    void note_failure(channel_id where, const encoded_method& request, const std::error_code& code,
+                      time_point now);
     /// The channel closed: forgets which queue was last declared on it.
     void forget_channel(channel_id where);
     /// Each consumer ends once, also when its queue was deleted. A loss of the connection ends
     /// none: they are restored.
     void consumer_began(std::string_view queue);
     void consumer_ended(std::string_view queue);
+    /// A consumer keeps its queue from expiring between these calls, even if it never begins.
+    void consumer_opened(std::string_view queue);
+    void consumer_closed(std::string_view queue, bool has_started, time_point now);
+    /// An outage lasts from the first loss until a replay has ended.
+    void connection_lost(time_point lost_at) { time_.stop(lost_at); }
+    void connection_restored(time_point now) { time_.resume(now); }
 
     // replay
     /// Makes replays bind each auto-delete exchange to itself while they restore its bindings.
@@ -159,6 +180,8 @@ class topology {
         bool auto_delete = false;
         bool server_named = false;
         std::size_t consumers = 0;
+        std::size_t open_consumers = 0;
+        time_point expires_at = never; ///< on the scale of `time_`
         std::size_t bindings_from = 0; ///< how many of `bindings` have it as their source
         std::set<place> bindings;      ///< from and to it
     };
@@ -201,6 +224,12 @@ class topology {
     void update_queue_name(encoded_method& request) const;
     std::string_view name_or_last(std::string_view name, channel_id where) const;
 
+    // topology_expiry.cpp
+    void note_use(channel_id where, const encoded_method& request, time_point now);
+    void renew(std::string_view queue, time_point now);
+    void set_expiry(node& queue, time_point expires_at);
+    void forget_expired(time_point time, std::size_t kept_count);
+
     // topology_replay.cpp
     void begin_pass(bool is_last);
     void choose_step();
@@ -227,6 +256,8 @@ class topology {
     std::unordered_map<std::uint64_t, std::string> last_; ///< queue last declared, by epoch
     std::unordered_map<std::string, place> renamed_;      ///< queues, by their first name
     std::unordered_map<place, std::string> first_names_;  ///< the same, the other way round
+    std::set<std::pair<time_point, place>> expiries_;     ///< of queues
+    connected_time time_;
     place next_place_ = 1;
     place step_ = 0; ///< the one whose result is due; else the last one done
     bool step_due_ = false;

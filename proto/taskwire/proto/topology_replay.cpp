@@ -48,6 +48,7 @@ void topology::begin_pass(bool is_last) {
 }
 
 void topology::begin_replay(bool is_last) {
+    forget_expired(time_.stopped_at(), 0);
     begin_pass(is_last);
     is_retry_ = false;
     last_.clear();

@@ -83,6 +83,38 @@ TEST_SUITE("topology") {
         CHECK_FALSE(is_routed());
     }
 
+    TEST_CASE("a reconnect revives an expired queue only for a consumer") {
+        restored with{shared_broker()};
+        const table expiry{{"x-expires", 2s}};
+        const auto to = take(with.near.open_publisher({}, use_future));
+        const auto is_routed = [&](std::string_view queue) { // which does not renew the queue
+            const b::publish event{
+                .exchange = "amq.direct", .routing_key = queue, .mandatory = true};
+            return take(to.publish(event, {}, "event", use_future)).confirmed();
+        };
+        const auto add_session = [&](std::string_view queue) {
+            with.request(q::declare{.queue = queue, .durable = true, .arguments = expiry});
+            with.request(q::bind{queue, "amq.direct", queue});
+        };
+        add_session("paused session");
+        const auto paused = take(with.near.open_consumer("paused session", {}, use_future));
+        take(paused.pause(use_future));
+        add_session("polled session");
+        add_session("ended session");
+        const auto deadline = std::chrono::steady_clock::now() + patience;
+        while (is_routed("paused session") || is_routed("ended session")) {
+            REQUIRE(std::chrono::steady_clock::now() < deadline);
+            const auto answer = take(
+                with.near.request(b::get{.queue = "polled session", .no_ack = true}, use_future));
+            REQUIRE(answer.empty);
+            std::this_thread::sleep_for(50ms);
+        }
+        with.lose();
+        CHECK(with.seen.recovered().restored == 4);
+        CHECK(is_routed("paused session"));
+        CHECK_FALSE(is_routed("ended session"));
+    }
+
     TEST_CASE("a missing queue is 404") {
         on_broker with;
         const auto channel = with.open_channel();

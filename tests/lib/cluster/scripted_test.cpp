@@ -231,6 +231,15 @@ TEST_CASE_FIXTURE(node_and_client, "what a publisher or a consumer declares is r
         CHECK(node.received[method] == recorded_count);
 }
 
+TEST_CASE_FIXTURE(node_and_client, "a queue does not expire while its host is silent") {
+    options.connect.protocol.heartbeat = 1s; // the scripted node sends none
+    open();
+    const table expiry{{"x-expires", 1s}};
+    request(spec::queue::declare{.queue = "session", .durable = true, .arguments = expiry});
+    CHECK(await<client_event::lost>().why.code == errc::heartbeat_missed);
+    CHECK(await<recovered>().restored == 1);
+}
+
 TEST_CASE_FIXTURE(node_and_client, "twenty silent queues block one channel, and keep the host") {
     node.channel_max = 4;
     open();

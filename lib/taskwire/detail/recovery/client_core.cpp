@@ -187,7 +187,7 @@ void client_core::open_publisher(const publisher_options& options, operation_id 
     core->keep({.on_unbound = [this, id] { on_unbound(id); },
                 .on_ended =
                     [this, id] {
-                        restoration_.on_ended(id);
+                        restoration_.on_ended(id, now());
                         publishers_.erase(id);
                     },
                 .send_request = requests_.sender_for(id)});
@@ -207,7 +207,7 @@ void client_core::open_consumer(consumer_request what, operation_id operation,
                 .on_unbound = [this, id] { on_unbound(id); },
                 .on_ended =
                     [this, id] {
-                        restoration_.on_ended(id);
+                        restoration_.on_ended(id, now());
                         consumers_.erase(id);
                     },
                 .send_request = requests_.sender_for(id),

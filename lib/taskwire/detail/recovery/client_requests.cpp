@@ -115,6 +115,15 @@ void client_requests::watch_waiting() {
     });
 }
 
+void client_requests::record(proto::channel_id channel, const proto::encoded_method& method,
+                             const failure& fault, const proto::event::reply* reply) {
+    auto& topology = client_.restoration_.topology();
+    if (fault)
+        topology.note_failure(channel, method, fault.code, now());
+    else if (proto::topology::is_noted(method.id))
+        topology.note(channel, method, reply->arguments, now());
+}
+
 void client_requests::send(proto::encoded_method method, operation_id operation,
                            reply_callback done) {
     method = client_.restoration_.topology().with_present_name(std::move(method));
@@ -123,15 +132,15 @@ void client_requests::send(proto::encoded_method method, operation_id operation,
     auto use = [this, owner = client_.shared_from_this(), method = std::move(method), operation,
                 done = std::move(done)](const failure& open_fault,
                                         const std::shared_ptr<channel_core>& channel) mutable {
-        if (open_fault)
+        if (open_fault) {
+            record({}, method, open_fault, nullptr);
             return done(open_fault, nullptr);
+        }
         const auto noted = proto::topology::is_noted(method.id) ? method : proto::encoded_method{};
         channel->request(std::move(method), operation,
                          [this, owner, noted, channel, done = std::move(done)](
                              const failure& fault, const proto::event::reply* reply) mutable {
-                             if (!fault && proto::topology::is_noted(noted.id))
-                                 client_.restoration_.topology().note(channel->id(), noted,
-                                                                      reply->arguments);
+                             record(channel->id(), noted, fault, reply);
                              put_aside(channel, !fault);
                              done(fault, reply);
                          });
@@ -151,8 +160,7 @@ client_requests::member_sender client_requests::sender_for(member_id member) {
             [this, owner = client_.shared_from_this(), member, channel_id = channel.id(), method,
              done = std::move(done)](const failure& fault,
                                      const proto::event::reply* reply) mutable {
-                if (!fault)
-                    client_.restoration_.topology().note(channel_id, method, reply->arguments);
+                record(channel_id, method, fault, reply);
                 client_.restoration_.on_member_request(member, channel_id);
                 done(fault, reply);
             };
@@ -174,16 +182,19 @@ void client_requests::get(proto::encoded_method method, operation_id operation,
                 queue = std::move(queue), operation,
                 done = std::move(done)](const failure& open_fault,
                                         const std::shared_ptr<channel_core>& channel) mutable {
-        if (open_fault)
+        if (open_fault) {
+            record({}, method, open_fault, nullptr);
             return done(open_fault, nullptr);
+        }
         channel->owner().set_quorum_possible(
             channel->id(), declared_queue{client_.restoration_.topology(), queue}.may_be_quorum);
         const auto epoch = channel->id().epoch;
         ++getters_.try_emplace(epoch, getter{std::move(queue), channel})
               .first->second.pending_count;
-        channel->request(std::move(method), operation,
-                         [this, owner, channel_id = channel->id(), done = std::move(done)](
+        channel->request(method, operation,
+                         [this, owner, method, channel_id = channel->id(), done = std::move(done)](
                              const failure& fault, const proto::event::reply* reply) mutable {
+                             record(channel_id, method, fault, reply);
                              if (const auto found = getters_.find(channel_id.epoch);
                                  found != getters_.end())
                                  --found->second.pending_count;

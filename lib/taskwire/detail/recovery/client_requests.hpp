@@ -67,6 +67,8 @@ class client_requests {
     void watch_waiting();
     void send(proto::encoded_method method, operation_id operation, reply_callback done);
     void get(proto::encoded_method method, operation_id operation, reply_callback done);
+    void record(proto::channel_id channel, const proto::encoded_method& method,
+                const failure& fault, const proto::event::reply* reply);
     void with_channel(operation_id operation, channel_callback use);
     void put_aside(const std::shared_ptr<channel_core>& used, bool is_sound);
     void leave(const std::shared_ptr<channel_core>& used);

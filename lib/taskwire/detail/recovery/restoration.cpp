@@ -67,6 +67,9 @@ void restoration::on_lost(close_reason reason, time_point now) {
     if (has_ended())
         return;
 
+    // A host that has gone silent was lost long before the heartbeat timeout.
+    topology_.connection_lost(
+        connection_ != nullptr ? std::min(now, connection_->peer_quiet_since(now)) : now);
     const bool was_established = recovery_.is_established();
     forget_connection();
     const bool inherits_silence = silence_ == silence::this_connection && !was_established;
@@ -188,6 +191,7 @@ void restoration::end_pass(time_point now) {
     phase_ = phase::none;
     set_wait(wait::none);
     former_queues_.clear();
+    topology_.connection_restored(now);
     report_topology();
     const close_reason silent{errc::request_timed_out,
                               "the queue does not answer; its node may be down", false,

@@ -63,7 +63,7 @@ class restoration {
     void on_begun(member_id id);
     /// The topology has noted a request on the member's own channel.
     void on_member_request(member_id id, proto::channel_id channel);
-    void on_ended(member_id id);
+    void on_ended(member_id id, time_point now);
 
     // the connection
     void on_opened(const proto::connection& connection, bool needs_exchange_guards, time_point now);
@@ -163,13 +163,14 @@ class restoration {
     void start_due_consumers();
     void open_consumer(consumer& entry, state next);
     void end_pass_if_restored(time_point now);
-    void on_restored_answer(consumer& entry, const failure& fault, bool was_no_stream);
+    void on_restored_answer(consumer& entry, const failure& fault, bool was_no_stream,
+                            time_point now);
     void on_overdue_answer(consumer& entry, const failure& fault, bool was_no_stream,
                            time_point now);
-    void on_fatal_answer(consumer& entry, const failure& fault);
+    void on_fatal_answer(consumer& entry, const failure& fault, time_point now);
     void put_off(consumer& entry, const close_reason& reason);
     void report_refusal(const consumer& entry, const close_reason& reason);
-    void conclude(consumer& entry, const failure& fault, bool is_reported);
+    void conclude(consumer& entry, const failure& fault, bool is_reported, time_point now);
     bool may_wait_for_silent_queue(time_point now) const;
     bool is_channel_blocked(const consumer& entry, time_point now) const;
 

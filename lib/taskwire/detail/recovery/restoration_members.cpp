@@ -48,6 +48,7 @@ member_id restoration::add_publisher() {
 }
 
 member_id restoration::add_consumer(std::string queue) {
+    topology_.consumer_opened(queue);
     consumers_.add(++last_member_, std::move(queue));
     on_unbound(last_member_);
     return last_member_;
@@ -79,7 +80,7 @@ void restoration::on_member_request(member_id id, proto::channel_id channel) {
         topology_.forget_channel(std::exchange(known->second, channel));
 }
 
-void restoration::on_ended(member_id id) {
+void restoration::on_ended(member_id id, time_point now) {
     if (const auto known = request_channels_.extract(id))
         topology_.forget_channel(known.mapped());
     publishers_.erase(id);
@@ -88,7 +89,8 @@ void restoration::on_ended(member_id id) {
         return;
     if (std::exchange(entry->has_begun, false))
         topology_.consumer_ended(entry->queue);
-    entry->is_closed = true;
+    if (!std::exchange(entry->is_closed, true))
+        topology_.consumer_closed(entry->queue, !entry->is_new, now);
     const state last = entry->state;
     const bool awaits_answer = last == state::starting || last == state::watched ||
                                last == state::overdue || last == state::joining;
@@ -218,7 +220,7 @@ void restoration::on_consumer_answer(member_id id, proto::channel_id channel, co
                                      bool was_no_stream, time_point now) {
     auto* entry = consumers_.find(id);
     if (entry != nullptr && fault.is_cause)
-        return on_fatal_answer(*entry, fault);
+        return on_fatal_answer(*entry, fault, now);
     if (entry == nullptr || !is_connected() ||
         (entry->state != state::overdue && leaves_connection(fault, responder::queue)))
         return;
@@ -230,7 +232,7 @@ void restoration::on_consumer_answer(member_id id, proto::channel_id channel, co
         if (!consumers_.has(state::overdue))
             retry_now(now);
     } else if (entry->state != state::joining) {
-        on_restored_answer(*entry, fault, was_no_stream);
+        on_restored_answer(*entry, fault, was_no_stream, now);
         start_due_consumers();
         end_pass_if_restored(now);
     } else if (entry->is_closed) {
@@ -241,13 +243,14 @@ void restoration::on_consumer_answer(member_id id, proto::channel_id channel, co
         consumers_.set(*entry, state::running);
         push(restoration_action::refuse_consumer{id, fault});
     } else {
-        conclude(*entry, fault, entry->is_new && is_restoring_members());
+        conclude(*entry, fault, entry->is_new && is_restoring_members(), now);
     }
 }
 
 /// A consumer that is being restored survives a temporary refusal, except in the last pass. It also
 /// survives if the broker deletes its recorded queue during the pass.
-void restoration::on_restored_answer(consumer& entry, const failure& fault, bool was_no_stream) {
+void restoration::on_restored_answer(consumer& entry, const failure& fault, bool was_no_stream,
+                                     time_point now) {
     const close_reason reason = reason_of(fault);
     if (entry.is_closed)
         consumers_.erase(entry);
@@ -258,7 +261,7 @@ void restoration::on_restored_answer(consumer& entry, const failure& fault, bool
     else if (!pass_.is_last && fault.reason && proto::may_pass_when_restoring(reason))
         put_off(entry, reason);
     else
-        conclude(entry, fault, true);
+        conclude(entry, fault, true, now);
 }
 
 /// The next pass handles a temporary refusal, and declares a missing queue.
@@ -272,9 +275,9 @@ void restoration::on_overdue_answer(consumer& entry, const failure& fault, bool 
     else if (was_no_stream || (may_pass && may_wait_for_silent_queue(now)))
         put_off(entry, reason);
     else if (fault.code == errc::request_timed_out)
-        conclude(entry, silence_failure(entry.queue), true);
+        conclude(entry, silence_failure(entry.queue), true, now);
     else
-        conclude(entry, fault, true);
+        conclude(entry, fault, true, now);
 }
 
 /// Starting this consumer made the broker close the connection. The consumer ends, unless it has
@@ -282,7 +285,7 @@ void restoration::on_overdue_answer(consumer& entry, const failure& fault, bool 
 /// Ending a consumer that has run before removes the cause, so the client reconnects at once. For a
 /// new consumer, the loss counts as a failed attempt, because the program may open it again on each
 /// connection.
-void restoration::on_fatal_answer(consumer& entry, const failure& fault) {
+void restoration::on_fatal_answer(consumer& entry, const failure& fault, time_point now) {
     if (entry.is_closed)
         return;
     if (!entry.is_new && !pass_.is_last && proto::is_away_answer(reason_of(fault))) {
@@ -291,7 +294,7 @@ void restoration::on_fatal_answer(consumer& entry, const failure& fault) {
     }
     is_cause_left_out_ = !entry.is_new;
     fatal_consumers_.push_back(consume_failure(entry.queue, reason_of(fault)));
-    conclude(entry, fault, false);
+    conclude(entry, fault, false, now);
 }
 
 void restoration::put_off(consumer& entry, const close_reason& reason) {
@@ -306,13 +309,14 @@ void restoration::report_refusal(const consumer& entry, const close_reason& reas
 }
 
 /// The consumer runs, or ends with `fault`.
-void restoration::conclude(consumer& entry, const failure& fault, bool is_reported) {
+void restoration::conclude(consumer& entry, const failure& fault, bool is_reported,
+                           time_point now) {
     consumers_.set(entry, state::running);
     if (fault) {
         if (is_reported)
             report_.failures.push_back(consume_failure(entry.queue, reason_of(fault)));
         push(restoration_action::end_member{entry.id, fault});
-        return on_ended(entry.id);
+        return on_ended(entry.id, now);
     }
     if (is_reported) {
         ++report_.consumers;
