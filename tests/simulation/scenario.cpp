@@ -169,6 +169,15 @@ void draw_silence(scenario& drawn, dice roll) {
     order_faults(drawn);
 }
 
+/// Lets a missing exchange outlast `retry_refused_for`, if nothing else needs that time.
+void draw_late_exchange(scenario& drawn, dice roll) {
+    const auto refusal_count = std::ranges::count_if(
+        drawn.refusals, [](const refusal& each) { return each.from != never; });
+    if (drawn.foreign_binding && refusal_count == 1 && !drawn.exclusive_queue &&
+        drawn.silence.from == never && roll.chance(50))
+        drawn.recovery.retry_refused_for = std::chrono::milliseconds{roll.between(0, 2'000)};
+}
+
 void draw_ack_delay(scenario& drawn, dice roll) {
     if (drawn.merges_acks && roll.chance(50))
         drawn.ack_delay = std::chrono::milliseconds{roll.between(1, 2'000)};
@@ -190,6 +199,7 @@ scenario::scenario(dice& roll) {
     draw_silence(*this, dice{roll.next()});
     // With this offset, the seeds in regressions.cpp draw no delay, and so still find their bugs.
     draw_ack_delay(*this, dice{dice{roll}.next() + 10});
+    draw_late_exchange(*this, dice{dice{roll}.next() + 11});
 }
 
 } // namespace taskwire::simulation
