@@ -409,7 +409,7 @@ TEST_CASE("bindings to a queue that no old connection can delete are sent once")
          {q::declare{.queue = "mine"}, q::declare{.auto_delete = true},
           q::declare{.queue = "mine", .exclusive = true, .auto_delete = true}}) {
         refusing_topology d;
-        const auto name = queue.queue.empty() ? d.reply.queue : queue.queue;
+        const auto name = queue.queue.empty() ? d.reply.queue : std::string_view{queue.queue};
         d.note(queue);
         d.note(q::bind{.queue = name, .exchange = "news"});
         d.record.consumer_began(name);

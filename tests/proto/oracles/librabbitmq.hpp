@@ -54,6 +54,7 @@ struct to_c {
     void operator()(const Number& from, Number& to) {
         to = from;
     }
+    void operator()(const delivery_mode_value& from, std::uint8_t& to) { to = from; }
     void operator()(const bool& from, amqp_boolean_t& to) { to = from ? 1 : 0; }
     void operator()(const std::string_view& from, amqp_bytes_t& to) { to = c_bytes(from); }
     void operator()(const table_view& from, amqp_table_t& to) { to = c_table(from, pool); }
@@ -75,6 +76,7 @@ struct from_c {
     void operator()(Number& to, const Number& from) {
         to = from;
     }
+    void operator()(delivery_mode_value& to, const std::uint8_t& from) { to = from; }
     void operator()(bool& to, const amqp_boolean_t& from) { to = from != 0; }
     void operator()(std::string_view& to, const amqp_bytes_t& from) { to = view(from); }
     void operator()(table_view& to, const amqp_table_t& from) {

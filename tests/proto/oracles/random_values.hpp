@@ -94,8 +94,11 @@ struct random_filler {
     }
     template <class Octet>
     void octet_property(int flag, std::string_view name, std::optional<Octet>& v) {
-        if (is_present(flag))
-            octet(name, v.emplace());
+        if (!is_present(flag))
+            return;
+        std::uint8_t value = 0;
+        octet(name, value);
+        v = value;
     }
     void timestamp_property(int flag, std::string_view name, std::optional<std::uint64_t>& v) {
         if (is_present(flag))

@@ -27,7 +27,7 @@ enum class field_use { body, text, headers, priority, timestamp, expiration, sta
 struct known_field {
     std::string_view name;
     field_use use = field_use::none;
-    std::optional<std::string_view> spec::basic::properties::* property = nullptr;
+    std::optional<text_view> spec::basic::properties::* property = nullptr;
 };
 
 constexpr known_field known_fields[] = {

@@ -67,7 +67,7 @@ void message_copy::expire_after(std::optional<std::chrono::milliseconds> time) {
 
 spec::basic::properties message_copy::properties() const {
     spec::basic::properties result = scalars_;
-    const auto look = [](std::optional<std::string_view>& field, const std::string& text) {
+    const auto look = [](std::optional<text_view>& field, const std::string& text) {
         if (field)
             field = text;
     };
