@@ -8,6 +8,10 @@
 namespace taskwire::blocking {
 namespace {
 
+/// An outage makes the broker deliver the request again, so its reply is sent only once.
+constexpr publisher_options reply_publishing{.confirm_timeout = std::chrono::seconds{30},
+                                             .on_loss = on_loss::report};
+
 /// True if the reply itself is at fault, so that handling the request again would not help.
 bool is_rejected(const publish_outcome& outcome) {
     const auto code = outcome.code();
@@ -38,7 +42,7 @@ publish_outcome consumer::state::publish_reply(std::string_view address,
     }
     try {
         if (!channel)
-            channel = owner.open_publisher({}, within);
+            channel = owner.open_publisher(reply_publishing, within);
     } catch (const error& fault) {
         if (fault.code() != errc::request_timed_out)
             throw;

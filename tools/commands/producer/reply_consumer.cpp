@@ -1,6 +1,7 @@
 #include <commands/producer/reply_consumer.hpp>
 
 #include <queues/broker/errors.hpp>
+#include <queues/broker/publishing.hpp>
 
 #include <asio/detached.hpp>
 #include <fmt/format.h>
@@ -136,7 +137,7 @@ asio::awaitable<void> reply_consumer::close() {
     });
     while (!is_closed)
         co_await changed_.wait();
-    client_.close(asio::detached);
+    close_at_once(client_, asio::detached);
 }
 
 } // namespace taskwire::tools::producer

@@ -4,6 +4,7 @@
 #include <common/task_format/format.hpp>
 #include <common/task_format/task_parser.hpp>
 #include <queues/broker/broker_facts.hpp>
+#include <queues/broker/publishing.hpp>
 #include <queues/broker/schedule_queue.hpp>
 #include <queues/broker/work_queue_name.hpp>
 
@@ -285,7 +286,7 @@ advice turn::on_unconfirmed(const publish_outcome& outcome, const std::string& q
 
 asio::awaitable<publish_outcome> turn::try_append(std::string_view type, std::string body) {
     if (!publisher_ || publisher_.reason())
-        publisher_ = co_await broker_.open_publisher();
+        publisher_ = co_await broker_.open_publisher(single_attempt);
     require_connection();
     const spec::basic::publish method{.routing_key = state_queue_, .mandatory = true};
     const spec::basic::properties properties{.delivery_mode = 2, .type = type};

@@ -368,7 +368,7 @@ asio::awaitable<void> connection_pool::disconnect(purpose use) {
     if (taken && taken->plain)
         co_await taken->plain.close(asio::redirect_error(asio::use_awaitable, ended));
     else if (taken)
-        co_await taken->recovering.close(asio::redirect_error(asio::use_awaitable, ended));
+        co_await close_at_once(taken->recovering, asio::redirect_error(asio::use_awaitable, ended));
 }
 
 void connection_pool::close(purpose use) {

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <queues/broker/broker_facts.hpp>
+#include <queues/broker/publishing.hpp>
 
 #include <taskwire/client.hpp>
 #include <taskwire/connection.hpp>
@@ -38,7 +39,8 @@ struct pooled_connection {
         return plain ? plain.open_channel() : recovering.open_channel();
     }
     asio::awaitable<publisher> open_publisher() const {
-        return plain ? publisher::open(plain) : recovering.open_publisher();
+        return plain ? publisher::open(plain, single_attempt)
+                     : recovering.open_publisher(single_attempt);
     }
     asio::awaitable<consumer> open_consumer(std::string_view queue,
                                             const consumer_options& options) const {
@@ -55,7 +57,9 @@ struct pooled_connection {
         return plain ? plain.update_secret(secret, reason)
                      : recovering.update_secret(secret, reason);
     }
-    void close() const { plain ? plain.close(asio::detached) : recovering.close(asio::detached); }
+    void close() const {
+        plain ? plain.close(asio::detached) : close_at_once(recovering, asio::detached);
+    }
 };
 
 /// The pool does not close a connection as idle while code outside the pool holds a pointer to it.

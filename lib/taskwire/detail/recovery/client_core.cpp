@@ -268,6 +268,10 @@ void client_core::leave_host(std::string_view host) {
 }
 
 void client_core::close(operation_id operation, close_callback done) {
+    close_at_once(operation, std::move(done));
+}
+
+void client_core::close_at_once(operation_id operation, close_callback done) {
     if (done)
         wait_closed(operation, [this, done = std::move(done)](const failure& what) mutable {
             if (!what && unfinished_)

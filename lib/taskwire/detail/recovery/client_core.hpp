@@ -85,6 +85,8 @@ class client_core : public std::enable_shared_from_this<client_core> {
     /// client gets no confirms from that host.
     void leave_host(std::string_view host);
     void close(operation_id operation, close_callback done);
+    /// Closes without waiting for the messages of its publishers. `done` may be empty.
+    void close_at_once(operation_id operation, close_callback done);
     /// The `close_outcome` of the last connection.
     failure close_failure() const;
     void limit_commit_wait(time_point deadline) const;
