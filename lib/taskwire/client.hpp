@@ -17,8 +17,8 @@ namespace taskwire {
 /// A lost connection is opened again, at the same host or another of the list, with growing pauses.
 /// Exchanges, queues and bindings that were declared through `request`, publishers and consumers
 /// are restored on the new one; the handles stay valid:
-/// - a publisher's messages wait meanwhile. Unconfirmed ones end as `unknown`, or are published
-///   again; see `publisher_options::on_loss`;
+/// - a publisher's messages wait meanwhile. Unconfirmed ones are published again, so the broker
+///   may get them twice; see `publisher_options::on_loss`;
 /// - a consumer's deliveries from before the loss are `stale` when settled: the broker delivers
 ///   them again, marked as redelivered.
 ///

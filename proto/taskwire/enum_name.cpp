@@ -136,7 +136,7 @@ std::string_view name_of(detail::name_tag /*tag*/, field_kind value) {
 }
 
 std::string_view name_of(detail::name_tag /*tag*/, on_loss value) {
-    return detail::name_at(value, {"report", "publish_again"});
+    return detail::name_at(value, {"report", "publish_again", "automatic"});
 }
 
 } // namespace taskwire

@@ -14,6 +14,7 @@ namespace taskwire {
 enum class on_loss {
     report,        ///< their outcome is `unknown`
     publish_again, ///< they go out on the next connection; receivers may see them twice
+    automatic,     ///< `publish_again` in a client, and `report` on a plain connection
 };
 std::string_view name_of(detail::name_tag, on_loss value);
 
@@ -29,9 +30,10 @@ struct publisher_options {
     /// From the call to the broker's answer, including time spent waiting or blocked. With
     /// `publish_again`, time without a connection does not count. When none of a channel's
     /// unconfirmed messages is answered in time, a client's publisher goes on with another channel.
-    std::chrono::milliseconds confirm_timeout{30'000};
+    /// Keep it above two heartbeat intervals, the time for which a dead host counts as connected.
+    std::chrono::milliseconds confirm_timeout{150'000};
     /// `publish_again` keeps a copy of every unconfirmed message; the limits above bound it.
-    taskwire::on_loss on_loss = taskwire::on_loss::report;
+    taskwire::on_loss on_loss = taskwire::on_loss::automatic;
     /// How often a message is sent again after losses that it may have caused: the broker blamed a
     /// publish, or had answered none on that connection. Other losses are not counted.
     std::uint32_t republish_max = 3;

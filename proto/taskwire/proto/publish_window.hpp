@@ -113,8 +113,8 @@ class publish_window {
     }
     /// May another message wait?
     bool may_wait(std::size_t size) const;
-    /// May a message be forgotten as soon as it is sent?
-    bool sends_once() const { return options_.on_loss == on_loss::report; }
+    /// May a message be forgotten as soon as it is sent? A client resolves `on_loss::automatic`.
+    bool sends_once() const { return options_.on_loss != on_loss::publish_again; }
     /// Is the time of every unconfirmed message over? The channel may never confirm them, and they
     /// take room as long as it lives.
     bool is_overdue() const {

@@ -22,7 +22,7 @@ void loop_publisher::publish(outgoing message, std::uint64_t step_count, outcome
     if (!held_.empty() && (held_.size() >= options_.waiting_count_max ||
                            held_bytes_ + size > options_.waiting_bytes_max))
         return done(refused_outcome({errc::window_full}));
-    const bool outlasts_outage = options_.on_loss == on_loss::publish_again;
+    const bool outlasts_outage = options_.on_loss != on_loss::report;
     held_.push_back({std::move(message), std::move(done), step_count,
                      outlasts_outage ? never : deadline_after(options_.confirm_timeout)});
     held_bytes_ += size;

@@ -178,10 +178,12 @@ void client_core::open_channel(operation_id operation, channel_callback done) {
     session_->open_channel(operation, std::move(done));
 }
 
-void client_core::open_publisher(const publisher_options& options, operation_id operation,
+void client_core::open_publisher(publisher_options options, operation_id operation,
                                  publisher_callback done) {
     if (has_ended())
         return done(not_connected(), nullptr);
+    if (options.on_loss == on_loss::automatic)
+        options.on_loss = on_loss::publish_again;
     auto core = std::make_shared<publisher_core>(*queue_, options);
     const member_id id = restoration_.add_publisher();
     core->keep({.on_unbound = [this, id] { on_unbound(id); },

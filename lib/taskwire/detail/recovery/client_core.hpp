@@ -70,8 +70,7 @@ class client_core : public std::enable_shared_from_this<client_core> {
     }
     /// A channel of the present connection, which ends with it.
     void open_channel(operation_id operation, channel_callback done);
-    void open_publisher(const publisher_options& options, operation_id operation,
-                        publisher_callback done);
+    void open_publisher(publisher_options options, operation_id operation, publisher_callback done);
     void open_consumer(consumer_request what, operation_id operation, consumer_callback done);
 
     void server_properties(callback<const failure&, table> done);
