@@ -45,9 +45,19 @@ class call_queue::job {
     }
 
     /// For a handler that is a coroutine.
+    static void spawn(job self, const asio::any_io_executor& executor) {
+        const auto signal = std::make_shared<asio::cancellation_signal>();
+        const strand own_strand{executor};
+        self.cancellation_ = std::make_unique<cancellation>(cancellation{own_strand, signal});
+        asio::co_spawn(
+            asio::any_io_executor{own_strand}, run(std::move(self)),
+            asio::bind_cancellation_slot(signal->slot(), [signal](const std::exception_ptr&) {}));
+    }
+
+  private:
     static asio::awaitable<void> run(job self) {
-        const auto cancellation = co_await asio::this_coro::cancellation_state;
-        auto handler = self.begin_call({.coroutine = cancellation.slot()});
+        const auto state = co_await asio::this_coro::cancellation_state;
+        auto handler = self.begin_call({.coroutine = state.slot()});
         if (!handler)
             co_return;
         std::exception_ptr thrown;
@@ -60,7 +70,6 @@ class call_queue::job {
         self.end_call(std::move(thrown));
     }
 
-  private:
     call& current() const { return queue_->calls_[number_]; }
 
     /// Empty if no call is queued. The result keeps the program's object alive. It must be reset
@@ -74,6 +83,7 @@ class call_queue::job {
         number_ = queue_->queued_.front();
         queue_->queued_.pop_front();
         queue_->callers_[number_] = identity;
+        queue_->cancellations_[number_] = cancellation_.get();
         current().has_started = is_calling_ = true;
         return *queue_->handler_;
     }
@@ -87,14 +97,19 @@ class call_queue::job {
     }
 
     std::shared_ptr<call_queue> queue_;
-    std::size_t number_ = 0; ///< of its call
+    std::unique_ptr<cancellation> cancellation_; ///< null for a function
+    std::size_t number_ = 0;                     ///< of its call
     bool is_waiting_ = true;
     bool is_calling_ = false;
 };
 
 call_queue::call_queue(const any_handler& handler, std::size_t count,
                        std::function<void()> on_ended)
-    : calls_(count), handler_(&handler), callers_(count), on_ended_(std::move(on_ended)) {
+    : calls_(count),
+      handler_(&handler),
+      callers_(count),
+      cancellations_(count),
+      on_ended_(std::move(on_ended)) {
     ended_.reserve(count);
 }
 
@@ -120,15 +135,10 @@ bool call_queue::reserve_job() {
 void call_queue::post_jobs(const any_handler& handler) {
     while (reserve_job()) {
         job added{shared_from_this()};
-        if (handler.is_coroutine()) {
-            // The signal is never emitted: it gives the coroutine a slot of its own.
-            const auto signal = std::make_shared<asio::cancellation_signal>();
-            asio::co_spawn(handler.executor(), job::run(std::move(added)),
-                           asio::bind_cancellation_slot(signal->slot(),
-                                                        [signal](const std::exception_ptr&) {}));
-        } else {
+        if (handler.is_coroutine())
+            job::spawn(std::move(added), handler.executor());
+        else
             asio::post(handler.executor(), std::move(added));
-        }
     }
 }
 
@@ -138,8 +148,19 @@ void call_queue::withdraw(std::size_t number) {
         end(number, std::move(lock));
 }
 
+/// The lock keeps the job alive, and so its executor.
+void call_queue::cancel(std::size_t number) {
+    const std::lock_guard lock{mutex_};
+    if (const auto* running = cancellations_[number])
+        post_to(running->executor, [weak = running->signal] {
+            if (const auto signal = weak.lock())
+                signal->emit(asio::cancellation_type::terminal);
+        });
+}
+
 void call_queue::end(std::size_t number, std::unique_lock<std::mutex> lock) {
     callers_[number].reset();
+    cancellations_[number] = nullptr;
     ended_.push_back(number);
     if (ended_.size() > 1)
         return;

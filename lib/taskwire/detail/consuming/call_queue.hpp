@@ -52,6 +52,8 @@ class call_queue : public std::enable_shared_from_this<call_queue> {
     void start_jobs();
     /// Ends a call if it has not started.
     void withdraw(std::size_t number);
+    /// Cancels a call if it is a running coroutine.
+    void cancel(std::size_t number);
     /// Sets `numbers` to the calls that have ended.
     void take_ended(std::vector<std::size_t>& numbers);
     /// Empty unless the call is running.
@@ -62,6 +64,12 @@ class call_queue : public std::enable_shared_from_this<call_queue> {
   private:
     class job;
 
+    /// Asio's cancellation is not thread-safe, so each coroutine runs on a strand of its own.
+    struct cancellation {
+        strand executor;
+        std::weak_ptr<asio::cancellation_signal> signal;
+    };
+
     bool reserve_job();
     void post_jobs(const any_handler& handler);
     void end(std::size_t number, std::unique_lock<std::mutex> lock);
@@ -71,7 +79,8 @@ class call_queue : public std::enable_shared_from_this<call_queue> {
     std::mutex mutex_;
     const any_handler* handler_;
     std::deque<std::size_t> queued_;
-    std::vector<std::optional<caller>> callers_; ///< by number
+    std::vector<std::optional<caller>> callers_;     ///< by number
+    std::vector<const cancellation*> cancellations_; ///< by number; the jobs own them
     std::vector<std::size_t> ended_;
     std::size_t waiting_job_count_ = 0; ///< posted, and not started yet
     bool are_calls_quick_ = false;

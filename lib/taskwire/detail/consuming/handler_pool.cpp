@@ -189,6 +189,8 @@ void handler_pool::give_up(failure why) {
     for (auto& each : places_)
         if (each.is_cancellable)
             each.give_up.emit(asio::cancellation_type::terminal);
+        else if (remote_)
+            remote_->cancel(each.number);
 }
 
 void handler_pool::on_loop_ended() {

@@ -33,6 +33,8 @@ class remote_handler : public std::enable_shared_from_this<remote_handler> {
     asio::awaitable<bool> call(std::size_t loop, delivery& task, response& answer);
     /// Ends the loop's call if it still waits for a thread.
     void withdraw(std::size_t loop) { calls_->withdraw(loop); }
+    /// Cancels the loop's call if it is a running coroutine.
+    void cancel(std::size_t loop) { calls_->cancel(loop); }
     /// True if a running handler itself has requested this drain.
     bool is_source_of(const drain_request& request) const;
 
