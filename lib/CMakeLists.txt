@@ -37,8 +37,11 @@ set(client_sources
     taskwire/detail/consuming/rpc_core.cpp
     taskwire/detail/consuming/rpc_reply.cpp
     taskwire/detail/publishing/confirm_watch.cpp
+    taskwire/detail/publishing/flush_timer.cpp
+    taskwire/detail/publishing/publisher_closing.cpp
     taskwire/detail/publishing/publisher_core.cpp
     taskwire/detail/recovery/client_actions.cpp
+    taskwire/detail/recovery/client_closing.cpp
     taskwire/detail/recovery/client_core.cpp
     taskwire/detail/recovery/client_reporting.cpp
     taskwire/detail/recovery/client_requests.cpp

@@ -36,7 +36,7 @@ publish_outcome publisher::publish(const spec::basic::publish& method,
 }
 
 void publisher::close(timeout within) const {
-    await_operation(state_, "the publisher to close", within, &publisher_core::close);
+    await_close(state_, "the publisher to close", within);
 }
 
 // --- batch

@@ -68,7 +68,8 @@ class publisher {
     [[nodiscard]] publish_outcome publish(const spec::basic::publish& method,
                                           const spec::basic::properties& properties, body_view body,
                                           timeout within = {}) const;
-    /// Waits for all outcomes, then closes the channel.
+    /// Waits for all outcomes, then closes the channel. Its time and errors are as in
+    /// `client::close`.
     void close(timeout within = {}) const;
 
   private:
@@ -214,8 +215,8 @@ class rpc_client {
 /// The callbacks of its options run one at a time on a second thread, so a slow one holds up no
 /// call. They may use `request_stop`, `stop_requested`, `is_connected` and `is_blocked`; other
 /// calls throw there.
-/// *Lifetimes*: the destructor of the last handle waits for outstanding outcomes and closes in good
-/// order, for `timing::call_timeout` at most. It also waits for a callback that is running.
+/// *Lifetimes*: the destructor of the last handle waits like `close`, and prints the number of
+/// messages that it gives up. It also waits for a callback that is running.
 class client {
   public:
     client() = default;
@@ -273,9 +274,10 @@ class client {
     /// has its default effect. So has any signal in a forked child.
     void stop_on_signals(std::initializer_list<int> numbers = {SIGINT, SIGTERM}) const;
 
-    /// Closes in good order and for good; calls that wait in other threads end. It first submits
-    /// the tasks that its work queues have in flight, and throws if one fails. Only `pending::get`
-    /// reports an earlier failure.
+    /// Closes in good order and for good; calls that wait in other threads end. It first waits for
+    /// the messages and tasks that were published before: see `connect_options::flush_timeout`. The
+    /// default timeout starts after that wait; one that you give includes it.
+    /// *Errors*: errc::messages_unconfirmed if it gives up, or the failure of such a task.
     void close(timeout within = {}) const;
 
   private:

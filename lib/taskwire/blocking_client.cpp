@@ -1,6 +1,7 @@
 // The blocking client: its lifetime, its requests, and the opening of other handles.
 #include <taskwire/blocking.hpp>
 
+#include <algorithm>
 #include <functional>
 #include <vector>
 
@@ -51,30 +52,40 @@ struct client::state : detail::blocking_owner, std::enable_shared_from_this<stat
     explicit state(const timing& times)
         : blocking_owner{{std::make_shared<detail::blocking_context>(times)}} {}
     ~state() {
-        const auto deadline = detail::deadline_after(context->call_timeout);
-        close_until(deadline);
-        context->shut_down(deadline, is_exiting);
+        const auto start = detail::now();
+        const auto flushed_at = close();
+        context->shut_down(
+            proto::saturating_add(std::max(start, flushed_at), context->call_timeout), is_exiting);
     }
     client_core& core() const { return *held.core(); }
 
-    /// The client core closes only after its publishers and consumers have closed.
-    void close_until(time_point deadline) {
+    /// The client core closes only after its publishers and consumers have closed, unless it has
+    /// messages to flush. Returns the time at which its last flush has ended.
+    time_point close() {
         const shared_loop::visit locked{context->loop};
         if (!held)
-            return;
+            return {};
         const auto closing = std::exchange(held, {}).core();
         if (!is_open)
-            return;
+            return {};
         closing->limit_commit_wait(detail::deadline_after(context->call_timeout / 2));
         const shared_loop::wait waiting{context->loop};
-        closing->wait_closed(0,
-                             [ticket = waiting.get_ticket()](const failure&) { ticket.redeem(); });
-        waiting.until(deadline, /*is_stoppable=*/false);
+        bool is_closed = false;
+        closing->wait_closed(0, [ticket = waiting.get_ticket(), &is_closed](const failure&) {
+            if (ticket.redeem())
+                is_closed = true;
+        });
+        if (closing->flush(detail::flush_scope::all, {}))
+            closing->release({}); // a work queue with tasks would hold the client
+        const auto& records = closing->queue().records();
+        detail::wait_past_flush(waiting, records, context->call_timeout, is_closed);
+        return records.flushed_at;
     }
 
-    /// Flushes the buffered acknowledgements and messages, and waits until the broker has read
-    /// them. The client stays open, because closing it would make calls in other threads throw.
-    void on_exit(time_point deadline) {
+    /// Flushes the messages, writes the buffered acknowledgements, and waits until the broker has
+    /// read them. The client stays open, because closing it would make calls in other threads
+    /// throw.
+    void on_exit(time_point& deadline) {
         const bool is_repeated = is_exiting.exchange(true);
         if (context->loop.is_entered())
             return;
@@ -83,9 +94,23 @@ struct client::state : detail::blocking_owner, std::enable_shared_from_this<stat
         const shared_loop::visit locked{context->loop};
         context->repeat_after_late_call(exit_listener());
         context->loop.stop_lingering();
+        deadline += flush_at_exit();
         const shared_loop::wait waiting{context->loop};
         core().wait_written([ticket = waiting.get_ticket()](const failure&) { ticket.redeem(); });
         waiting.until(deadline, /*is_stoppable=*/false);
+    }
+
+    /// Returns the time that it has taken.
+    duration flush_at_exit() const {
+        const auto start = detail::now();
+        const shared_loop::wait waiting{context->loop};
+        const auto on_flushed = [ticket = waiting.get_ticket()](std::size_t dropped_count) {
+            detail::print_flush_failure(dropped_count);
+            ticket.redeem();
+        };
+        if (core().flush(detail::flush_scope::unattended, on_flushed))
+            waiting.until(never, /*is_stoppable=*/false); // the flush has the deadline
+        return detail::now() - start;
     }
 
     std::shared_ptr<detail::exit_listener> exit_listener() {
@@ -137,7 +162,7 @@ struct client::state : detail::blocking_owner, std::enable_shared_from_this<stat
     std::shared_ptr<const detail::connection_status> status;
     bool is_open = false;
     std::atomic<bool> is_exiting = false;
-    detail::exit_listener at_exit = [this](time_point deadline) { on_exit(deadline); };
+    detail::exit_listener at_exit = [this](time_point& deadline) { on_exit(deadline); };
 };
 
 client::client(const client_options& options, const timing& times)

@@ -101,8 +101,10 @@ class client : public detail::settling<client> {
     /// nothing.
     void reconnect_now() const;
 
-    /// Closes in good order and for good. It first submits the pending tasks of its work queues,
-    /// and fails if one of them does, or like `connection::close`. Completes with (error).
+    /// Closes in good order and for good. It first waits for the messages and tasks that were
+    /// published before: see `connect_options::flush_timeout`. Cancelling abandons them. Completes
+    /// with (error): errc::messages_unconfirmed if it gives up, the failure of such a task, or like
+    /// `connection::close`.
     asio::awaitable<void> close() const;
     template <class Token = asio::use_awaitable_t<>>
     auto close(Token&& token) const;

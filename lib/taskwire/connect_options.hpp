@@ -83,6 +83,11 @@ class connect_options {
     /// The memory of bodies of 16 KiB and more is kept for later ones, up to this many bytes. What
     /// stays unused for two seconds is freed. With 0, and under AddressSanitizer, none is kept.
     std::size_t spare_bytes_max = std::size_t{128} << 20U;
+
+    /// A client or a publisher that ends first waits for the messages that were published before.
+    /// It waits while confirms keep arriving, and gives up after this time without one, connected
+    /// or not. This applies to `close`, the last handle, destructors and `std::exit`.
+    std::chrono::milliseconds flush_timeout{30'000};
 };
 
 } // namespace taskwire

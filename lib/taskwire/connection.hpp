@@ -35,8 +35,9 @@ class connection {
     template <class Token = asio::use_awaitable_t<>>
     auto open_channel(Token&& token) const;
 
-    /// Closes in good order, within `close_timeout`. Completes with (error): errc::close_timed_out
-    /// if a resource alarm has kept the broker from reading the last acknowledgements.
+    /// Closes in good order, within `close_timeout`. It waits for no confirm, so close its
+    /// publishers first. Completes with (error): errc::close_timed_out if a resource alarm has kept
+    /// the broker from reading the last acknowledgements.
     asio::awaitable<void> close() const;
     template <class Token = asio::use_awaitable_t<>>
     auto close(Token&& token) const;

@@ -49,7 +49,8 @@ loop_client::~loop_client() {
         return;
     const detail::cancellation_deferred uninterrupted;
     state_->loop.close();
-    state_->shut_down(detail::deadline_after(state::shutdown_time_max));
+    auto deadline = detail::deadline_after(state::shutdown_time_max);
+    state_->shut_down(deadline);
 }
 
 loop_client::state& loop_client::usable_state() const {

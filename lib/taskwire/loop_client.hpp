@@ -49,7 +49,8 @@ struct loop_options {
     std::function<void(const failure&)> on_closed{};
     /// The limits of `publish`, and what it does when the connection is lost.
     publisher_options publisher{};
-    /// How long `close` waits for replies and confirms, and `cancel` during a resource alarm.
+    /// How long `close` waits for replies after the last confirm, and `cancel` during a resource
+    /// alarm.
     std::chrono::milliseconds drain_timeout{5'000};
     /// One `dispatch` runs no more callbacks than this, but at least one.
     std::size_t dispatch_count_max = 256;
@@ -117,8 +118,9 @@ class loop_client {
     loop_client(const loop_client&) = delete;
     /// Assignment is not possible either.
     loop_client& operator=(const loop_client&) = delete;
-    /// Destroys all callbacks without calling them. Unless the client has closed, it then waits up
-    /// to one second for the broker to take the last acknowledgements and messages.
+    /// Destroys all callbacks without calling them. Unless the client has closed, it then waits for
+    /// confirms like `close`, and up to one second for the broker to take the last
+    /// acknowledgements. It prints the number of messages that remain unconfirmed.
     ~loop_client();
 
 #if !defined(_WIN32)
@@ -217,9 +219,9 @@ class loop_client {
     /// Like `client::is_blocked`.
     [[nodiscard]] bool is_blocked() const;
 
-    /// Stops deliveries at once, waits up to `drain_timeout` for replies and confirms, closes the
-    /// connection, and then calls `on_closed`. Meanwhile deliveries can be settled; other calls
-    /// fail.
+    /// Stops deliveries at once, waits for confirms (see `connect_options::flush_timeout`) and up
+    /// to `drain_timeout` for replies, closes the connection, and then calls `on_closed`. Meanwhile
+    /// deliveries can be settled; other calls fail.
     void close();
     /// True once `dispatch` has reported the client's end: see `loop_options::on_closed`.
     [[nodiscard]] bool is_closed() const;

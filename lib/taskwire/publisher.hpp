@@ -76,7 +76,9 @@ class publisher : public detail::settling<publisher> {
     template <class Token = asio::use_awaitable_t<>>
     auto drain(Token&& token) const;
 
-    /// Drains, then closes the channel. Completes with (error).
+    /// Waits for all outcomes, then closes the channel: see `connect_options::flush_timeout`.
+    /// Cancelling abandons the messages. Completes with (error): errc::messages_unconfirmed if it
+    /// gives up.
     asio::awaitable<void> close() const;
     template <class Token = asio::use_awaitable_t<>>
     auto close(Token&& token) const;

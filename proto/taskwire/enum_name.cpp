@@ -71,7 +71,8 @@ std::string_view name_of(detail::name_tag /*tag*/, errc value) {
                                    "drain_timed_out",
                                    "dial_failed",
                                    "handler_failed",
-                                   "confirms_missed"});
+                                   "confirms_missed",
+                                   "messages_unconfirmed"});
 }
 
 std::string_view spec::name_of(detail::name_tag /*tag*/, reply_code value) {

@@ -123,6 +123,8 @@ const char* text_of(errc code) {
         return "a handler has failed";
     case errc::confirms_missed:
         return "the node confirms nothing, and may be cut off from its cluster";
+    case errc::messages_unconfirmed:
+        return "messages were not confirmed";
     }
     return "unknown taskwire error";
 }

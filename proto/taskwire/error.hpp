@@ -76,6 +76,7 @@ enum class errc {
     dial_failed,
     handler_failed,
     confirms_missed,
+    messages_unconfirmed,
 };
 /// The enumerator's name, for `to_string` and `operator<<`.
 std::string_view name_of(detail::name_tag, errc value);

@@ -306,6 +306,14 @@ void publish_window::cancel(ticket which) {
     finish(which, each.was_sent ? outcome::unknown : outcome::refused);
 }
 
+void publish_window::cancel_all() {
+    for (const auto* each = sent_.front(); each != nullptr; each = sent_.at_or_above(each->tag + 1))
+        if (messages_[each->value].where == place::sent)
+            cancel(each->value);
+    while (waiting_.count != 0)
+        cancel(waiting_.first);
+}
+
 void publish_window::end() {
     options_.on_loss = on_loss::report; // messages in flight will not be sent again either
     while (waiting_.count != 0)

@@ -23,6 +23,11 @@ enum class outcome : std::uint8_t {
 };
 std::string_view name_of(taskwire::detail::name_tag, outcome value);
 
+/// Does the broker's answer to the message itself decide this outcome?
+constexpr bool is_answer(outcome status) {
+    return status != outcome::unknown && status != outcome::refused;
+}
+
 /// "confirmed", "returned", "nacked", "unknown", "refused"
 const char* to_string(outcome what);
 
@@ -87,6 +92,8 @@ class publish_window {
     /// Ends a message before the broker has answered. If it was sent, it stays in the window until
     /// it is settled.
     void cancel(ticket which);
+    /// Cancels every message that has no outcome, in the order of their publishes.
+    void cancel_all();
     /// There will be no further channel.
     void end();
     /// Releases the messages that wait because of their size. Call it before closing.

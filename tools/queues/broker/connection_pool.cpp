@@ -233,6 +233,7 @@ asio::awaitable<void> connection_pool::log_in(purpose use, connection_ptr attemp
 
 connect_options connection_pool::options_for(purpose use, const connection_ptr& connection) {
     connect_options result = broker_;
+    result.flush_timeout = std::chrono::milliseconds::max(); // see close_at_once
     result.protocol.connection_name += name_suffixes.at(static_cast<std::size_t>(use));
     if (use != purpose::main) {
         result.protocol.request_timeout = use == purpose::probe ? probe_time_max : answer_time_max;

@@ -98,7 +98,7 @@ void throw_unusable_handle(bool is_empty) {
 
 namespace {
 
-/// The time for all exit listeners together. A work queue with unconfirmed tasks can take longer.
+/// The time for all exit listeners together, apart from their waits for confirms.
 constexpr std::chrono::seconds exit_time_max{1};
 
 struct exit_listeners {
@@ -115,7 +115,7 @@ void run_exit_listeners() {
     std::unique_lock locked{listeners.mutex};
     const auto all = std::move(listeners.all);
     locked.unlock();
-    const auto deadline = std::chrono::steady_clock::now() + exit_time_max;
+    auto deadline = std::chrono::steady_clock::now() + exit_time_max;
     for (const auto& each : all)
         if (const auto listener = each.lock())
             (*listener)(deadline);

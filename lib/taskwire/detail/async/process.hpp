@@ -87,8 +87,9 @@ T& per_process() {
 }
 
 /// Finishes work in `std::exit`, which destroys no local variables. It runs in the exiting thread;
-/// other threads and later static destructors may still run.
-using exit_listener = std::function<void(time_point deadline)>;
+/// other threads and later static destructors may still run. All listeners share the deadline, and
+/// postpone it by the time that they wait for confirms.
+using exit_listener = std::function<void(time_point& deadline)>;
 
 /// Calls the listener when this process exits, if it still exists then. Not in a forked child.
 void notify_at_exit(std::weak_ptr<exit_listener> listener);

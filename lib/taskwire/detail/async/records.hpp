@@ -1,6 +1,7 @@
 #pragma once
 
 #include <atomic>
+#include <chrono>
 #include <cstddef>
 #include <memory>
 #include <set>
@@ -49,6 +50,7 @@ struct records {
         names.set_count(options.queue_names_kept);
         bodies = body_pool{options.spare_bytes_max};
         on_log = options.on_log;
+        flush_timeout = options.flush_timeout;
     }
 
     counters counted; ///< but for those "at present", which the session knows
@@ -57,6 +59,9 @@ struct records {
     std::set<std::string> warned_queues; ///< in which a close has cost unseen messages an attempt
     log_callback on_log;
     std::string who; ///< the present connection, for the log
+    std::chrono::milliseconds flush_timeout{};
+    std::size_t flush_count = 0; ///< of flushes in progress
+    time_point flushed_at{};     ///< when the last one ended
     const std::shared_ptr<connection_status> status = std::make_shared<connection_status>();
 };
 

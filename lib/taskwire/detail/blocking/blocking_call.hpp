@@ -7,6 +7,7 @@
 #include <taskwire/blocking.hpp>
 #include <taskwire/detail/async/process.hpp>
 #include <taskwire/detail/blocking/blocking_context.hpp>
+#include <taskwire/proto/saturating.hpp>
 
 namespace taskwire::detail {
 
@@ -23,6 +24,18 @@ State& require_state(const std::shared_ptr<State>& state) {
     return *state;
 }
 
+/// Waits for a close. A flush has its own limit, so the timeout starts anew at the end of one.
+inline void wait_past_flush(const shared_loop::wait& waiting, const records& client,
+                            std::chrono::milliseconds timeout, const bool& is_done) {
+    for (auto deadline = deadline_after(timeout);; waiting.renew()) {
+        waiting.until(deadline, /*is_stoppable=*/false);
+        deadline =
+            proto::saturating_add(client.flush_count != 0 ? now() : client.flushed_at, timeout);
+        if (is_done || deadline <= now())
+            return;
+    }
+}
+
 /// One call of a blocking handle: it holds the lock, and turns a core's operation into a wait.
 class blocking_call {
   public:
@@ -35,6 +48,8 @@ class blocking_call {
 
     /// See `shared_loop::visit::linger`.
     void linger() { visit_.linger(); }
+    /// Makes `await` use `wait_past_flush`.
+    void outlast_flush(const records& client) { flushing_client_ = &client; }
 
     /// Calls `start(operation, done)` and waits for `done`, whose arguments go to `take`. False if
     /// the wait ended first: the operation is then cancelled, and `take` gets what that causes.
@@ -52,6 +67,8 @@ class blocking_call {
         const auto deadline = deadline_after(longest_);
         if (is_stoppable)
             wait_cancellably(waiting, deadline, core, is_done);
+        else if (flushing_client_ != nullptr)
+            wait_past_flush(waiting, *flushing_client_, longest_, is_done);
         else
             waiting.until(deadline, false);
         if (is_done)
@@ -139,6 +156,7 @@ class blocking_call {
     shared_loop& loop_;
     shared_loop::visit visit_;
     std::chrono::milliseconds longest_;
+    const records* flushing_client_ = nullptr;
 };
 
 } // namespace taskwire::detail

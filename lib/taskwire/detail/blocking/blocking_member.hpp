@@ -58,16 +58,19 @@ void await_operation(const std::shared_ptr<State>& state, std::string_view await
     call.demand(awaited, core, std::bind_front(operation, &core, arguments...));
 }
 
-/// Closes a consumer or a client. Its `commit_wait` leaves half of the time for the broker's
-/// answer.
+/// Closes a handle. Only a timeout that the caller has given limits a flush. The `commit_wait` of a
+/// consumer or a client leaves half of the time for the broker's answer.
 template <class State>
 void await_close(const std::shared_ptr<State>& state, std::string_view awaited,
                  blocking::timeout within) {
     blocking_call call{state, within};
     auto& core = state->core();
+    if (!within)
+        call.outlast_flush(core.queue().records());
     call.demand(awaited, core, [&](operation_id operation, auto done) {
         core.close(operation, std::move(done));
-        core.limit_commit_wait(deadline_after(call.timeout() / 2));
+        if constexpr (requires { core.limit_commit_wait(never); })
+            core.limit_commit_wait(deadline_after(call.timeout() / 2));
     });
 }
 

@@ -41,7 +41,8 @@ work_queue_core::work_queue_core(std::shared_ptr<client_core> owner, std::string
                 std::bind_front(&work_queue_topology::choose_delay_queue, &topology_)),
       backoff_timer_(get_strand()),
       tasks_(get_strand()),
-      cleanup_timer_(get_strand()) {}
+      cleanup_timer_(get_strand()),
+      flush_(queue(), [this] { drop_flushed(); }) {}
 
 void work_queue_core::open(operation_id operation, result_callback done) {
     if (const auto fault = topology_.check_name())
@@ -55,7 +56,13 @@ void work_queue_core::open(operation_id operation, result_callback done) {
         self->end(has_failed ? failure{ended.reason->code, ended.reason}
                              : failure{errc::connection_closed});
     });
-    client_->delay_close(client_watch_, deferred(&work_queue_core::on_client_closing));
+    client_->delay_close(client_watch_, deferred(&work_queue_core::on_client_closing),
+                         [weak = weak_from_this()](flush_scope scope, flush_callback flushed) {
+                             if (const auto self = weak.lock())
+                                 self->flush(scope, std::move(flushed));
+                             else
+                                 flushed(0);
+                         });
     start({}, operation, std::move(done));
 }
 
@@ -88,16 +95,6 @@ void work_queue_core::start(task_request request, operation_id operation, result
 bool work_queue_core::is_overfull() const {
     return tasks_.size() > options_.task_count_max ||
            (tasks_.size() > 1 && unconfirmed_bytes_ > options_.unconfirmed_bytes_max);
-}
-
-call_id work_queue_core::last_unconfirmed(call_id last) {
-    for (auto each = tasks_.find_after(last); each != tasks_.begin();) {
-        const auto& [number, task] = *--each;
-        if (task.arrived != arrival::confirmed && !task.request.blocks_thread &&
-            task.request.operation != task_request::kind::open)
-            return number;
-    }
-    return 0;
 }
 
 // --- steps
@@ -152,6 +149,7 @@ bool work_queue_core::start_step(task_number number, const task_request& task) {
                 const failure& fault, std::shared_ptr<publisher_core> opened) {
                 if (const auto self = weak.lock(); self && opened) { // at once, for closing
                     opened->expect_confirms_within(self->options_.timeout);
+                    opened->leave_flush_to_owner();
                     self->publisher_ = std::move(opened);
                 }
                 on_opened(fault);
@@ -262,6 +260,8 @@ void work_queue_core::on_outcome(task_number number, const publish_outcome& outc
         task.arrived = arrival::confirmed;
         unconfirmed_bytes_ -= std::exchange(task.request.body, {}).size();
         progress_waiters_.complete_all({});
+        if (std::exchange(task.is_flushed, false))
+            flush_.on_outcome(/*is_answer=*/true);
         if (task.is_detached)
             fail(found, refusal_);
         else if (task.request.operation == task_request::kind::submit)

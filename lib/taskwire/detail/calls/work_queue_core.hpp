@@ -1,6 +1,5 @@
 #pragma once
 
-#include <limits>
 #include <memory>
 #include <set>
 #include <string>
@@ -37,16 +36,12 @@ class work_queue_core : public std::enable_shared_from_this<work_queue_core> {
     void start(task_request request, operation_id operation, result_callback done,
                bool waits_for_room = false);
     bool is_overfull() const;
-    std::size_t unconfirmed_bytes() const { return unconfirmed_bytes_; }
-    /// The newest task up to `last` that has neither a confirm nor a thread that waits in `submit`
-    /// or `call`; 0 if there is none.
-    call_id last_unconfirmed(call_id last = std::numeric_limits<call_id>::max());
     /// Calls back when a task was confirmed or has ended.
     void wait_progress(operation_id operation, close_callback done) {
         progress_waiters_.add(operation, std::move(done));
     }
     void cancel(operation_id operation);
-    /// Ends the calls, waits for the submits, and deletes the reply queue.
+    /// Ends the calls, flushes the submits, and deletes the reply queue.
     void close(operation_id operation, close_callback done);
     /// Call it when nobody waits for results any more. Unconfirmed calls continue as submits.
     void detach_calls();
@@ -74,6 +69,7 @@ class work_queue_core : public std::enable_shared_from_this<work_queue_core> {
         std::string target{};     ///< the queue to which it was published again
         bool is_detached = false; ///< a call that ends with its confirm
         std::shared_ptr<const reply_queues::address> reply_to{};
+        bool is_flushed = false; ///< `flush_` waits for its confirm
     };
     using task_map = call_table<pending_task>;
 
@@ -108,6 +104,8 @@ class work_queue_core : public std::enable_shared_from_this<work_queue_core> {
     void expire(task_map::iterator late);
     void on_queue_checked(const failure& answer);
 
+    void flush(flush_scope scope, flush_callback done);
+    void drop_flushed();
     void on_client_closing(const failure& /*cancelled*/);
     void close_when_idle(operation_id operation, close_callback done);
     void clean_up();
@@ -147,6 +145,7 @@ class work_queue_core : public std::enable_shared_from_this<work_queue_core> {
     loops<work_queue_core> loops_;
     asio::steady_timer cleanup_timer_;
     waiters<> close_waiters_;
+    flush_timer flush_;
 };
 
 /// Wraps a member function as a callback for another core. Cores call back in the middle of a state

@@ -1,8 +1,6 @@
 // The part of work_queue_core that ends operations: by a result, a timeout, cancelling or closing.
 #include <taskwire/detail/calls/work_queue_core.hpp>
 
-#include <algorithm>
-
 #include <taskwire/printable.hpp>
 
 namespace taskwire::detail {
@@ -27,6 +25,8 @@ void work_queue_core::complete(task_map::iterator position, const failure& fault
     unaddressed_.erase(number);
     progress_waiters_.complete_all({});
     unconfirmed_bytes_ -= task.request.body.size();
+    if (task.is_flushed)
+        flush_.on_outcome(/*is_answer=*/!fault);
     auto done = std::move(task.done);
     tasks_.erase(position);
     done.call_in_place(fault, std::move(result));
@@ -108,8 +108,8 @@ void work_queue_core::on_queue_checked(const failure& answer) {
 void work_queue_core::cancel(operation_id operation) {
     if (const auto found = tasks_.find_operation(operation); found != tasks_.end())
         fail(found, {make_error_code(asio::error::operation_aborted)});
-    else if (!progress_waiters_.cancel(operation))
-        close_waiters_.cancel(operation);
+    else if (!progress_waiters_.cancel(operation) && close_waiters_.cancel(operation))
+        flush_.give_up();
     advance();
 }
 
@@ -119,7 +119,28 @@ void work_queue_core::close(operation_id operation, close_callback done) {
     fail_if(refusal_, [](const pending_task& task) {
         return task.request.operation == task_request::kind::call;
     });
-    close_when_idle(operation, std::move(done));
+    const auto dropped_count = std::make_shared<std::size_t>(0);
+    flush(flush_scope::all, [dropped_count](std::size_t count) { *dropped_count = count; });
+    close_when_idle(operation,
+                    [dropped_count, done = std::move(done)](const failure& cancelled) mutable {
+                        done(cancelled ? cancelled : flush_failure(*dropped_count));
+                    });
+}
+
+void work_queue_core::flush(flush_scope scope, flush_callback done) {
+    for (auto& [number, task] : tasks_) {
+        const bool is_unconfirmed = task.arrived != arrival::confirmed &&
+                                    task.request.operation != task_request::kind::open;
+        const bool is_in_scope = scope == flush_scope::all || !task.request.blocks_thread;
+        if (is_unconfirmed && is_in_scope && !std::exchange(task.is_flushed, true))
+            flush_.add(1, weak_from_this());
+    }
+    flush_.wait(std::move(done));
+}
+
+void work_queue_core::drop_flushed() {
+    fail_if({errc::messages_unconfirmed}, [](const pending_task& task) { return task.is_flushed; });
+    advance();
 }
 
 void work_queue_core::detach_calls() {
@@ -139,12 +160,6 @@ void work_queue_core::on_client_closing(const failure& /*cancelled*/) {
         return task.request.blocks_thread && task.publishing == 0;
     });
     detach_calls();
-    // A call's timeout covers the task's run and can be hours, so closing shortens it.
-    const time_point end = deadline_after(std::min(options_.timeout, work_queue_options{}.timeout));
-    for (auto each = tasks_.begin(); each != tasks_.end(); ++each)
-        if (each->second.is_detached && each->second.deadline > end)
-            tasks_.postpone(each, end);
-    tasks_.watch_deadlines(*this, &work_queue_core::expire);
     close_when_idle(0, [](const failure&) {});
 }
 
@@ -200,6 +215,7 @@ void work_queue_core::abandon() {
     state_ = state::closed;
     tasks_.clear();
     close_waiters_.abandon();
+    flush_.abandon();
 }
 
 } // namespace taskwire::detail

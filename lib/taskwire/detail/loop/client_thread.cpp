@@ -46,6 +46,23 @@ void client_thread::post(callback<> command) {
     post_to(strand_, [this] { run_commands(); });
 }
 
+duration client_thread::post_and_wait(callback<> command) {
+    const auto start = now();
+    std::unique_lock locked{mutex_};
+    has_waiting_caller_ = thread_.joinable() && thread_.get_id() != std::this_thread::get_id();
+    locked.unlock();
+    post(std::move(command));
+    locked.lock();
+    ended_.wait(locked, [this] { return !has_waiting_caller_ || has_ended_; });
+    return now() - start;
+}
+
+void client_thread::resume_caller() {
+    const std::lock_guard locked{mutex_};
+    has_waiting_caller_ = false;
+    ended_.notify_all();
+}
+
 void client_thread::run_commands() {
     {
         const std::lock_guard locked{mutex_};

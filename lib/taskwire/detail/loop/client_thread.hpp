@@ -36,6 +36,11 @@ class client_thread {
         post([] {});
     }
 
+    /// Runs a command, and waits until it has led to `resume_caller`. Returns the time that this
+    /// has taken. It does not wait on the thread itself, or for one that has been joined.
+    duration post_and_wait(callback<> command);
+    void resume_caller();
+
     /// Ends the thread after its present handler.
     void stop() { io_.stop(); }
     /// Waits until the deadline for the thread to end, and then stops it. A thread that still does
@@ -62,6 +67,7 @@ class client_thread {
     std::vector<callback<>> commands_;
     std::condition_variable ended_;
     bool has_ended_ = false;
+    bool has_waiting_caller_ = false;
     std::thread thread_;
 };
 

@@ -37,7 +37,8 @@ loop_core::loop_core(const std::shared_ptr<client_thread>& thread, client_option
           callbacks_.adopt(with_waiting_requests(std::move(options))), &callbacks_.host)),
       consumers_(*client_, thread_),
       step_timer_(thread->get_strand()),
-      drain_timer_(thread->get_strand()) {
+      flush_(client_->queue(), [this] { disconnect(); }),
+      drain_timer_(thread->get_strand(), never) {
     open_publisher(default_publisher, publishing);
     client_->watch_outages([this] {
         cancel_all_out_of_turn();
@@ -157,27 +158,48 @@ void loop_core::publish(std::uint64_t number, outgoing message, publish_callback
     publishers_.at(number)->publish(
         std::move(message), step_count,
         [this, step_count, done = std::move(done)](publish_outcome&& outcome) mutable {
+            const bool is_answer = proto::is_answer(outcome.status());
             done(std::move(outcome));
-            on_outcome(step_count);
+            on_outcome(step_count, is_answer);
         });
 }
 
-void loop_core::on_outcome(std::uint64_t step_count) {
+void loop_core::on_outcome(std::uint64_t step_count, bool is_answer) {
     if (--message_counts_[step_count] == 0)
         message_counts_.erase(step_count);
     if (after_outcomes_ && !has_earlier_messages())
         client_->queue().push([next = std::move(after_outcomes_)]() mutable { next(); });
+    flush_.on_outcome(is_answer);
     continue_closing();
 }
 
 void loop_core::close(std::chrono::milliseconds drain_timeout) {
-    const auto deadline = deadline_after(drain_timeout);
     if (!std::exchange(is_closing_, true))
-        add_step([this] {
-            consumers_.wind_down();
-            finish_step();
-        });
-    else if (drain_timer_.expiry() <= deadline)
+        begin_closing();
+    flush_.wait([this, drain_timeout](std::size_t) { limit_drain(drain_timeout); });
+    if (!message_counts_.empty()) // the pause before the next attempt may outlast the flush
+        client_->retry_now();
+    continue_closing();
+}
+
+/// The flush is not left to the client, which knows nothing of the messages that are held back.
+void loop_core::begin_closing() {
+    for (const auto& [step_count, message_count] : message_counts_)
+        flush_.add(message_count, client_);
+    flush_.wait([this](std::size_t dropped_count) {
+        if (dropped_count != 0)
+            end_reason_ =
+                flush_failure(dropped_count, timeout_of(*client_, "flush_timeout").reason->text);
+    });
+    add_step([this] {
+        consumers_.wind_down();
+        finish_step();
+    });
+}
+
+void loop_core::limit_drain(std::chrono::milliseconds drain_timeout) {
+    const auto deadline = deadline_after(drain_timeout);
+    if (drain_timer_.expiry() <= deadline)
         return;
     drain_timer_.expires_at(deadline);
     drain_timer_.async_wait([this](std::error_code stopped) {
@@ -187,9 +209,6 @@ void loop_core::close(std::chrono::milliseconds drain_timeout) {
             end_reason_ = timeout_of(*client_, "drain_timeout");
         disconnect();
     });
-    if (!message_counts_.empty()) // the pause before the next attempt may outlast the drain
-        client_->retry_now();
-    continue_closing();
 }
 
 void loop_core::shut_down(std::chrono::milliseconds drain_timeout) {
@@ -197,7 +216,11 @@ void loop_core::shut_down(std::chrono::milliseconds drain_timeout) {
     client_->queue().records().on_log = nullptr; // a warning of lost attempts then goes to stderr
     client_->limit_commit_wait(deadline_after(drain_timeout));
     close(drain_timeout);
-    client_->wait_closed(0, [this](const failure&) { thread_.stop(); });
+    flush_.wait([this](std::size_t) { thread_.resume_caller(); });
+    client_->wait_closed(0, [this](const failure&) {
+        thread_.resume_caller();
+        thread_.stop();
+    });
 }
 
 /// During an outage, closing waits only for published messages, not for requests.
@@ -222,7 +245,7 @@ void loop_core::continue_closing() {
 
 void loop_core::disconnect() {
     consumers_.prepare_disconnect();
-    client_->close(0, {});
+    client_->close_at_once(0, {});
 }
 
 } // namespace taskwire::detail

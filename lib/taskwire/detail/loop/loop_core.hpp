@@ -43,9 +43,10 @@ class loop_core {
                  loop_consumers::handlers program);
     void change_consumer(std::uint64_t number, consumer_change change, close_callback done);
     void cancel(std::uint64_t number, std::chrono::milliseconds drain_timeout);
-    /// Waits for the operations under way, and closes the connection.
+    /// Flushes the messages, waits for the other operations under way, and closes the connection.
     void close(std::chrono::milliseconds drain_timeout);
-    /// Closes without the help of the loop, and then stops the thread.
+    /// Closes without the help of the loop, and then stops the thread. It resumes the thread's
+    /// caller after the flush.
     void shut_down(std::chrono::milliseconds drain_timeout);
 
   private:
@@ -62,8 +63,10 @@ class loop_core {
     bool has_earlier_messages() const;
     void await_outcomes(callback<> next);
     void watch_outcomes();
-    void on_outcome(std::uint64_t step_count);
+    void on_outcome(std::uint64_t step_count, bool is_answer);
     bool is_delayed_by_alarm(const failure& fault) const;
+    void begin_closing();
+    void limit_drain(std::chrono::milliseconds drain_timeout);
     bool is_drained() const;
     void continue_closing();
     void disconnect();
@@ -98,6 +101,7 @@ class loop_core {
     bool is_closing_ = false;
     bool is_loop_gone_ = false;
     bool is_disconnected_ = false; ///< the client will not reconnect
+    flush_timer flush_;
     asio::steady_timer drain_timer_;
     failure end_reason_;
     close_callback on_closed_;

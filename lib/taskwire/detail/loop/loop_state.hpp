@@ -15,7 +15,8 @@ struct loop_client::state {
     using dispatch_queue = detail::dispatch_queue;
     using failure_handler = std::function<void(const failure&)>;
 
-    /// The longest time that the destructor waits. Half of it is for confirms and commits.
+    /// The longest time that the destructor waits after its flush. Half of it is for replies and
+    /// commits.
     static constexpr std::chrono::milliseconds shutdown_time_max{1'000};
 
     state(client_options connection, loop_options settings)
@@ -160,8 +161,13 @@ struct loop_client::state {
                                             "settle a delivery on the client that received it"));
     }
 
-    void shut_down(time_point deadline) {
-        thread->post([this] { core.shut_down(shutdown_time_max / 2); });
+    /// Postpones the deadline by the time of the flush, which has a limit of its own.
+    void shut_down(time_point& deadline) {
+        const auto command = [this] { core.shut_down(shutdown_time_max / 2); };
+        if (unconfirmed_count == 0)
+            thread->post(command);
+        else
+            deadline += thread->post_and_wait(command);
         thread->join(deadline);
         if (const auto count = unconfirmed_count - unreported_confirm_count; count != 0)
             detail::print_to_stderr("a loop_client has ended with unconfirmed messages (" +
@@ -184,7 +190,7 @@ struct loop_client::state {
     std::atomic<bool> is_in_run = false;
     const detail::process_mark origin{};
     /// Shuts the client down in `std::exit`, which does not destroy local variables.
-    detail::exit_listener at_exit = [this](time_point deadline) { shut_down(deadline); };
+    detail::exit_listener at_exit = [this](time_point& deadline) { shut_down(deadline); };
 };
 
 } // namespace taskwire

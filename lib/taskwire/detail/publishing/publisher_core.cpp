@@ -71,6 +71,8 @@ TASKWIRE_INLINE publisher_core::entry& publisher_core::enter(proto::ticket which
         cancellable_.emplace(operation, which);
         added.operation = operation;
     }
+    if (flush_.is_waiting() && !close_waiters_.empty()) [[unlikely]] // a close waits for all
+        add_to_flush(added);
     return added;
 }
 
@@ -141,7 +143,8 @@ void publisher_core::send(proto::ticket which) {
             window_.sent(which, sent.sequence);
     } catch (...) { // reported to the caller, or to the thread of the strand
         window_.forget(which);
-        entries_[which] = {};
+        if (std::exchange(entries_[which], {}).is_flushed)
+            flush_.on_outcome(/*is_answer=*/false);
         throw;
     }
     if (sent.error) {
@@ -188,27 +191,6 @@ void publisher_core::drain(operation_id operation, close_callback done) {
     drain_waiters_.add(operation, std::move(done));
 }
 
-void publisher_core::close(operation_id operation, close_callback done) {
-    if (ended_ && window_.awaited_count() == 0)
-        return done({});
-    close_waiters_.add(operation, std::move(done));
-    close_if_drained();
-}
-
-/// May end the publisher, so it is the last thing that a transition does.
-void publisher_core::close_if_drained() {
-    if (ended_ || is_closing_ || !is_drained_to_close())
-        return;
-    if (!channel_)
-        return end({errc::channel_closed});
-    is_closing_ = true;
-    channel_->owner().close_channel(channel_->id());
-}
-
-void publisher_core::release(std::shared_ptr<void> held) {
-    close(0, [held = std::move(held)](const failure&) {});
-}
-
 void publisher_core::cancel(operation_id operation) {
     if (const auto found = cancellable_.find(operation); found != cancellable_.end()) {
         window_.cancel(found->second);
@@ -217,7 +199,7 @@ void publisher_core::cancel(operation_id operation) {
         return send_waiting();
     }
     if (!ready_waiters_.cancel(operation) && !drain_waiters_.cancel(operation) &&
-        !close_waiters_.cancel(operation) && channel_)
+        !cancel_close(operation) && channel_)
         channel_->cancel(operation);
 }
 
@@ -236,6 +218,7 @@ void publisher_core::abandon() {
     ready_waiters_.abandon();
     drain_waiters_.abandon();
     close_waiters_.abandon();
+    flush_.abandon();
 }
 
 void publisher_core::on_returned(const proto::event::returned& returned) {
@@ -291,10 +274,13 @@ TASKWIRE_INLINE void publisher_core::complete(proto::ticket which, publish_outco
         outcome.keep(std::move(ended.message));
     ended.message = nullptr;
     ended.returned = nullptr;
-    if (!ended.done)
-        return; // there was no memory for the callback
-    ended.done.call_in_place(std::move(outcome));
-    ended.done.reset();
+    const bool is_answer = proto::is_answer(outcome.kind_);
+    if (ended.done) { // else there was no memory for the callback
+        ended.done.call_in_place(std::move(outcome));
+        ended.done.reset();
+    }
+    if (std::exchange(ended.is_flushed, false)) [[unlikely]]
+        flush_.on_outcome(is_answer);
 }
 
 void publisher_core::on_writable() {

@@ -11,6 +11,7 @@
 
 #include <taskwire/detail/async/completions.hpp>
 #include <taskwire/detail/async/waiters.hpp>
+#include <taskwire/detail/publishing/flush_timer.hpp>
 #include <taskwire/detail/session/connection_core.hpp>
 #include <taskwire/detail/session/outgoing.hpp>
 #include <taskwire/proto/growing_pause.hpp>
@@ -39,7 +40,8 @@ class publisher_core : public std::enable_shared_from_this<publisher_core> {
           expected_within_(options.confirm_timeout),
           timer_(queue.get_strand()),
           again_(queue.get_strand()),
-          window_(options) {}
+          window_(options),
+          flush_(queue, [this] { drop_messages(); }) {}
 
     const strand& get_strand() const { return queue_->get_strand(); }
     completion_queue& queue() const { return *queue_; }
@@ -61,6 +63,8 @@ class publisher_core : public std::enable_shared_from_this<publisher_core> {
     void report_to(std::shared_ptr<confirm_watch> watch) { watch_ = std::move(watch); }
     /// For an owner with deadlines of its own: the watch goes by them, not by `confirm_timeout`.
     void expect_confirms_within(std::chrono::milliseconds time) { expected_within_ = time; }
+    /// For an owner that flushes these messages together with those that it has yet to publish.
+    void leave_flush_to_owner() { is_flushed_by_owner_ = true; }
 
     /// Would a message of `size` bytes be sent at once?
     bool admits(std::size_t size) const { return window_.admits(size) && is_writable(); }
@@ -78,7 +82,9 @@ class publisher_core : public std::enable_shared_from_this<publisher_core> {
     void ready(operation_id operation, close_callback done);
     /// Calls back when every message has its outcome.
     void drain(operation_id operation, close_callback done);
-    /// Drains, then closes the channel: the broker drops the confirms of a channel that closes.
+    /// Waits for the messages that have no outcome yet; see `proto::flush_wait`.
+    void flush(flush_scope scope, flush_callback done);
+    /// Flushes, then closes the channel: the broker drops the confirms of a channel that closes.
     void close(operation_id operation, close_callback done);
     /// The last handle is gone.
     void release(std::shared_ptr<void> held);
@@ -102,6 +108,7 @@ class publisher_core : public std::enable_shared_from_this<publisher_core> {
         outcome_callback done;
         std::unique_ptr<outgoing> message;         ///< while it may have to be sent
         std::unique_ptr<publish_outcome> returned; ///< from the broker's basic.return
+        bool is_flushed = false;                   ///< `flush_` waits for it
     };
 
     bool is_writable() const;
@@ -118,15 +125,21 @@ class publisher_core : public std::enable_shared_from_this<publisher_core> {
     void complete(proto::ticket which, publish_outcome outcome);
     void refuse(outcome_callback& done, publish_outcome why);
     void wake();
-    bool is_drained_to_close() const {
-        return !close_waiters_.empty() && window_.awaited_count() == 0;
-    }
-    void close_if_drained();
     void expire();
     void leave_silent_channel();
     void ask_for_channel(const std::shared_ptr<channel_core>& after);
     void reopen(session& on);
     void arm_timer();
+
+    // publisher_closing.cpp
+    void add_to_flush(entry& message);
+    void drop_messages();
+    bool cancel_close(operation_id operation);
+    bool is_drained_to_close() const {
+        return !close_waiters_.empty() && window_.awaited_count() == 0;
+    }
+    void close_when_drained(operation_id operation, close_callback done);
+    void close_if_drained();
 
     std::shared_ptr<completion_queue> queue_;
     std::size_t unsent_bytes_max_;
@@ -148,6 +161,8 @@ class publisher_core : public std::enable_shared_from_this<publisher_core> {
     waiters<> ready_waiters_;
     waiters<> drain_waiters_;
     waiters<> close_waiters_;
+    flush_timer flush_;
+    bool is_flushed_by_owner_ = false;
 };
 
 /// Completes when a message would be sent at once; does not suspend if that is now.

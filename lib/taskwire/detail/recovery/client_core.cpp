@@ -269,24 +269,6 @@ void client_core::leave_host(std::string_view host) {
         session_->drop(errc::confirms_missed);
 }
 
-void client_core::close(operation_id operation, close_callback done) {
-    close_at_once(operation, std::move(done));
-}
-
-void client_core::close_at_once(operation_id operation, close_callback done) {
-    if (done)
-        wait_closed(operation, [this, done = std::move(done)](const failure& what) mutable {
-            if (!what && unfinished_)
-                return done(std::exchange(unfinished_, {}));
-            const auto unread = close_failure();
-            done(what || !unread ? what : unread);
-        });
-    closing_ = operation;
-    closing_waiters_.complete_all({});
-    if (close_delays_.empty())
-        stop();
-}
-
 failure client_core::close_failure() const {
     return session_ ? close_outcome(session_->reason()) : failure{};
 }
@@ -294,23 +276,6 @@ failure client_core::close_failure() const {
 void client_core::limit_commit_wait(time_point deadline) const {
     if (session_)
         session_->limit_commit_wait({}, deadline);
-}
-
-void client_core::delay_close(operation_id operation, close_callback on_closing) {
-    close_delays_.insert(operation);
-    if (closing_)
-        on_closing({});
-    else
-        closing_waiters_.add(operation, std::move(on_closing));
-}
-
-void client_core::allow_close(operation_id operation, const failure& unfinished) {
-    closing_waiters_.cancel(operation);
-    close_delays_.erase(operation);
-    if (closing_ && !unfinished_)
-        unfinished_ = unfinished;
-    if (closing_ && close_delays_.empty())
-        stop();
 }
 
 void client_core::wait_closed(operation_id operation, close_callback done) {
@@ -330,9 +295,9 @@ void client_core::wait_written(close_callback done) {
 
 void client_core::cancel(operation_id operation) {
     if (opened_.cancel(operation))
-        return close(0, {});
+        return close_at_once(0, {});
     if (close_waiters_.cancel(operation)) {
-        if (closing_ == operation) // it no longer waits for `allow_close`
+        if (closing_ == operation) // it no longer waits for messages or `allow_close`
             stop();
         return;
     }

@@ -5,7 +5,6 @@
 #include <map>
 #include <memory>
 #include <optional>
-#include <set>
 #include <string>
 
 #include <asio/steady_timer.hpp>
@@ -43,8 +42,6 @@ class client_core : public std::enable_shared_from_this<client_core> {
     bool is_connected() const { return restoration_.is_connected(); }
     /// True while a resource alarm keeps the broker from reading the connection.
     bool is_blocked() const;
-    /// The last read or write on the open connection; `time_point::min()` if there is none.
-    time_point last_traffic_at() const;
     std::uint64_t loss_count() const { return restoration_.loss_count(); }
     /// Why the last attempt of the present outage has failed, if one has.
     const failure& last_fault() const { return restoration_.last_fault(); }
@@ -83,6 +80,10 @@ class client_core : public std::enable_shared_from_this<client_core> {
     /// Reconnects to the next host if this client is connected to `host`. Call it when another
     /// client gets no confirms from that host.
     void leave_host(std::string_view host);
+    /// Flushes its publishers and work queues. Returns false, and does not call back, if that needs
+    /// no wait. `done` may be empty.
+    bool flush(flush_scope scope, flush_callback done);
+    /// Flushes, and then closes.
     void close(operation_id operation, close_callback done);
     /// Closes without waiting for the messages of its publishers. `done` may be empty.
     void close_at_once(operation_id operation, close_callback done);
@@ -90,11 +91,13 @@ class client_core : public std::enable_shared_from_this<client_core> {
     failure close_failure() const;
     void limit_commit_wait(time_point deadline) const;
     /// The last handle is gone.
-    void release(const std::shared_ptr<void>& /*held*/) { close(0, {}); }
+    void release(const std::shared_ptr<void>& /*held*/);
     /// Calls back with the reason once it has ended for good.
     void wait_closed(operation_id operation, close_callback done);
-    /// Makes `close` call back, and then wait for `allow_close`.
-    void delay_close(operation_id operation, close_callback on_closing);
+    using flusher = std::function<void(flush_scope, flush_callback)>;
+    /// Makes `close` call back, and then wait for `allow_close`. Until then `flush` calls
+    /// `flush_owner`.
+    void delay_close(operation_id operation, close_callback on_closing, flusher flush_owner);
     /// `close` reports `unfinished`, if that is a failure.
     void allow_close(operation_id operation, const failure& unfinished);
     /// Calls back when the socket has taken all queued output, or there is no connection.
@@ -123,6 +126,10 @@ class client_core : public std::enable_shared_from_this<client_core> {
     void on_unbound(member_id id);
     bool has_ended() const { return restoration_.has_ended(); }
     failure not_connected() const;
+
+    // client_closing.cpp
+    void delay_close_by_flush(flush_callback on_flushed);
+    failure take_close_result();
 
     // client_actions.cpp
     void execute_actions();
@@ -170,9 +177,10 @@ class client_core : public std::enable_shared_from_this<client_core> {
     std::shared_ptr<const close_reason> reason_; ///< once ended
     final_reason why_ended_;
     waiters<> closing_waiters_;
-    std::set<operation_id> close_delays_;
+    std::map<operation_id, flusher> close_delays_;
     std::optional<operation_id> closing_; ///< the last call of `close`
     failure unfinished_;
+    std::size_t dropped_count_ = 0; ///< of messages, by the flush of a `close`
     waiters<> close_waiters_;
 };
 

@@ -97,10 +97,6 @@ counters client_core::read_counters() const {
     return session_ ? session_->read_counters() : counters{};
 }
 
-time_point client_core::last_traffic_at() const {
-    return is_connected() ? session_->last_traffic_at() : time_point::min();
-}
-
 void client_core::queue_name(std::string_view declared,
                              callback<const failure&, std::string> done) const {
     if (!is_connected() || !restoration_.recovery().is_established())

@@ -1,0 +1,75 @@
+#include <taskwire/detail/publishing/flush_timer.hpp>
+
+#include <string>
+
+#include <taskwire/detail/async/process.hpp>
+
+namespace taskwire::detail {
+
+void flush_timer::add(std::size_t count, std::weak_ptr<void> owner) {
+    const bool was_waiting = is_waiting();
+    rule_.add(count, now());
+    if (was_waiting || !is_waiting())
+        return;
+    ++records_.flush_count;
+    watch_deadline(std::move(owner));
+}
+
+/// Each answer moves the deadline, so the timer may fire early.
+void flush_timer::watch_deadline(std::weak_ptr<void> owner) {
+    timer_.expires_at(rule_.deadline());
+    timer_.async_wait([this, owner = std::move(owner)](std::error_code stopped) {
+        const auto alive = owner.lock();
+        if (stopped || !alive || !is_waiting())
+            return;
+        if (rule_.deadline() <= now())
+            give_up();
+        else
+            watch_deadline(owner);
+    });
+}
+
+void flush_timer::wait(flush_callback done) {
+    if (is_waiting())
+        waiters_.push_back(std::move(done));
+    else
+        done(0);
+}
+
+void flush_timer::on_outcome(bool is_answer) {
+    if (!is_waiting())
+        return;
+    rule_.on_outcome(is_answer, now());
+    if (!is_waiting())
+        finish(0);
+}
+
+void flush_timer::give_up() {
+    if (!is_waiting())
+        return;
+    finish(rule_.give_up());
+    drop_messages_();
+}
+
+void flush_timer::finish(std::size_t dropped_count) {
+    --records_.flush_count;
+    records_.flushed_at = now();
+    timer_.cancel();
+    for (auto& done : std::exchange(waiters_, {}))
+        done(dropped_count);
+}
+
+failure flush_failure(std::size_t count, std::string_view cause) {
+    if (count == 0)
+        return {};
+    const auto text = "gave up waiting for " + std::to_string(count) + " (";
+    return failure_with(errc::messages_unconfirmed,
+                        text + std::string{cause.empty() ? "flush_timeout expired" : cause} + ")");
+}
+
+void print_flush_failure(std::size_t count) {
+    if (const auto fault = flush_failure(count))
+        print_to_stderr(describe(fault));
+}
+
+} // namespace taskwire::detail

@@ -1,0 +1,77 @@
+// The part of publisher_core that waits for the last messages, and closes the channel.
+#include <taskwire/detail/publishing/publisher_core.hpp>
+
+#include <taskwire/detail/session/channel_core.hpp>
+#include <taskwire/detail/session/session.hpp>
+
+namespace taskwire::detail {
+
+void publisher_core::flush(flush_scope scope, flush_callback done) {
+    if (!is_flushed_by_owner_ && window_.awaited_count() != 0)
+        for (auto& each : entries_)
+            if (each.done && (scope == flush_scope::all || each.operation == 0))
+                add_to_flush(each);
+    flush_.wait(std::move(done));
+}
+
+void publisher_core::add_to_flush(entry& message) {
+    if (!std::exchange(message.is_flushed, true))
+        flush_.add(1, weak_from_this());
+}
+
+void publisher_core::drop_messages() {
+    const auto self = shared_from_this(); // it may end, and its client then drops it
+    window_.cancel_all();
+    tell_outcomes(errc::messages_unconfirmed, "no confirm before the publisher ended",
+                  channel_ ? "not sent before the publisher ended"
+                           : "no connection before the publisher ended");
+    send_waiting();
+}
+
+void publisher_core::close(operation_id operation, close_callback done) {
+    const auto dropped_count = std::make_shared<std::size_t>(0);
+    flush(flush_scope::all, [dropped_count](std::size_t count) { *dropped_count = count; });
+    close_when_drained(operation,
+                       [dropped_count, done = std::move(done)](const failure& cancelled) mutable {
+                           done(cancelled ? cancelled : flush_failure(*dropped_count));
+                       });
+}
+
+/// A client's publisher goes on for as long as the client does, which flushes it at its own end. So
+/// its messages must not keep that end from starting.
+void publisher_core::release(std::shared_ptr<void> held) {
+    const bool belongs_to_client = static_cast<bool>(keeper_.on_unbound);
+    if (belongs_to_client && window_.awaited_count() != 0)
+        held = nullptr;
+    else if (close_waiters_.empty())
+        flush(flush_scope::all, &print_flush_failure);
+    close_when_drained(0, [held = std::move(held)](const failure&) {});
+}
+
+/// False if no `close` has this operation.
+bool publisher_core::cancel_close(operation_id operation) {
+    if (!close_waiters_.cancel(operation))
+        return false;
+    close_when_drained(0, [](const failure&) {});
+    flush_.give_up();
+    return true;
+}
+
+void publisher_core::close_when_drained(operation_id operation, close_callback done) {
+    if (ended_ && window_.awaited_count() == 0)
+        return done({});
+    close_waiters_.add(operation, std::move(done));
+    close_if_drained();
+}
+
+/// May end the publisher, so it is the last thing that a transition does.
+void publisher_core::close_if_drained() {
+    if (ended_ || is_closing_ || !is_drained_to_close())
+        return;
+    if (!channel_)
+        return end({errc::channel_closed});
+    is_closing_ = true;
+    channel_->owner().close_channel(channel_->id());
+}
+
+} // namespace taskwire::detail
