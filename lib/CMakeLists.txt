@@ -21,6 +21,7 @@ set(client_sources
     taskwire/detail/async/completion_queue.cpp
     taskwire/detail/async/process.cpp
     taskwire/detail/async/records.cpp
+    taskwire/detail/async/unread_failures.cpp
     taskwire/detail/broker/broker_facts.cpp
     taskwire/detail/consuming/call_queue.cpp
     taskwire/detail/consuming/consumer_closing.cpp

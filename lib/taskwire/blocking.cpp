@@ -31,8 +31,11 @@ publish_outcome publisher::publish(const spec::basic::publish& method,
     if (in_time || outcome.what() == publish_outcome::kind::returned)
         return outcome;
     const bool was_sent = outcome.what() != publish_outcome::kind::refused;
-    return {outcome.what(), errc::request_timed_out,
-            call.waited_for(was_sent ? "the confirm" : "a connection with room for the message")};
+    outcome = {
+        outcome.what(), errc::request_timed_out,
+        call.waited_for(was_sent ? "the confirm" : "a connection with room for the message")};
+    core.watch_reading(outcome);
+    return outcome;
 }
 
 void publisher::close(timeout within) const {
@@ -44,12 +47,19 @@ void publisher::close(timeout within) const {
 /// Shared with the callbacks of the messages, which may outlive the batch.
 struct batch::tally {
     void note(std::uint64_t index, publish_outcome&& outcome) {
-        if (!outcome.confirmed())
+        auto* const notice = detail::notice_of(outcome);
+        if (notice != nullptr)
+            notice->mark_held();
+        if (notice != nullptr || !outcome.confirmed())
             failed.push_back({index, std::move(outcome)});
         if (++ended == published)
             waiting.complete_all({});
     }
+    /// A program that only counts the result has read it too.
     std::vector<unconfirmed> take() {
+        for (const auto& each : failed)
+            if (auto* const notice = detail::notice_of(each.outcome))
+                notice->mark_read();
         std::ranges::sort(failed, {}, &unconfirmed::index);
         return std::exchange(failed, {});
     }

@@ -277,7 +277,9 @@ class client {
     /// Closes in good order and for good; calls that wait in other threads end. It first waits for
     /// the messages and tasks that were published before: see `connect_options::flush_timeout`. The
     /// default timeout starts after that wait; one that you give includes it.
-    /// *Errors*: errc::messages_unconfirmed if it gives up, or the failure of such a task.
+    /// *Errors*: errc::messages_unconfirmed if it gives up, or if a failure was not read: that of a
+    /// dropped outcome or `pending`, or one that a batch still holds. Also the failure of such a
+    /// task.
     void close(timeout within = {}) const;
 
   private:

@@ -95,6 +95,7 @@ struct client::state : detail::blocking_owner, std::enable_shared_from_this<stat
         context->repeat_after_late_call(exit_listener());
         context->loop.stop_lingering();
         deadline += flush_at_exit();
+        core().queue().records().unread.discard_held();
         const shared_loop::wait waiting{context->loop};
         core().wait_written([ticket = waiting.get_ticket()](const failure&) { ticket.redeem(); });
         waiting.until(deadline, /*is_stoppable=*/false);

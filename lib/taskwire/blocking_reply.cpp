@@ -10,7 +10,8 @@ namespace {
 
 /// An outage makes the broker deliver the request again, so its reply is sent only once.
 constexpr publisher_options reply_publishing{.confirm_timeout = std::chrono::seconds{30},
-                                             .on_loss = on_loss::report};
+                                             .on_loss = on_loss::report,
+                                             .report_unread_failures = false};
 
 /// True if the reply itself is at fault, so that handling the request again would not help.
 bool is_rejected(const publish_outcome& outcome) {

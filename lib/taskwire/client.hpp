@@ -103,8 +103,8 @@ class client : public detail::settling<client> {
 
     /// Closes in good order and for good. It first waits for the messages and tasks that were
     /// published before: see `connect_options::flush_timeout`. Cancelling abandons them. Completes
-    /// with (error): errc::messages_unconfirmed if it gives up, the failure of such a task, or like
-    /// `connection::close`.
+    /// with (error): errc::messages_unconfirmed if it gives up or a failed outcome was not read,
+    /// the failure of such a task, or like `connection::close`.
     asio::awaitable<void> close() const;
     template <class Token = asio::use_awaitable_t<>>
     auto close(Token&& token) const;

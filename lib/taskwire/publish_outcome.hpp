@@ -6,16 +6,24 @@
 #include <system_error>
 #include <utility>
 
+#include <taskwire/detail/async/unread_failures.hpp>
 #include <taskwire/detail/session/outgoing.hpp>
 #include <taskwire/proto/publish_window.hpp>
 
 namespace taskwire {
 
+class publish_outcome;
+
 namespace detail {
 class publisher_core;
-}
+/// Null unless the outcome is a failure that is reported if it stays unread. This does not read it.
+inline failure_notice* notice_of(const publish_outcome& outcome);
+} // namespace detail
 
 /// The outcome of a published message: always one of the five of `proto::outcome`.
+///
+/// `status`, `confirmed`, `code`, `text`, printing and `publish_again` read an outcome and its
+/// copies: see `publisher_options::report_unread_failures`.
 class publish_outcome {
   public:
     using kind = proto::outcome;
@@ -25,32 +33,46 @@ class publish_outcome {
     publish_outcome(kind what, std::error_code code, std::string text)
         : kind_(what),
           code_(code),
-          details_(std::make_shared<details>(details{std::move(text), {}})) {}
+          details_(std::make_shared<details>(details{std::move(text), {}, {}})) {}
 
     /// Which of the five outcomes it is.
-    kind status() const { return kind_; }
+    kind status() const {
+        mark_read();
+        return kind_;
+    }
     /// The same as `status`.
-    kind what() const { return kind_; }
-    bool confirmed() const { return kind_ == kind::confirmed; }
+    kind what() const { return status(); }
+    bool confirmed() const { return status() == kind::confirmed; }
     /// It was sent again after a loss, so the broker may have it twice: see
     /// `on_loss::publish_again`.
     bool may_be_duplicated() const { return may_be_duplicated_; }
-    std::error_code code() const { return code_; }
+    std::error_code code() const {
+        mark_read();
+        return code_;
+    }
     /// The broker's text or ours, in one line; empty when confirmed.
     const std::string& text() const {
         static const std::string none;
+        mark_read();
         return details_ ? details_->text : none;
     }
 
   private:
     friend class detail::publisher_core;
     friend class publisher;
+    friend detail::failure_notice* detail::notice_of(const publish_outcome& outcome);
 
     /// Of a message that was not confirmed.
     struct details {
         std::string text;
         std::unique_ptr<detail::outgoing> message; ///< for `publisher::publish_again`
+        std::unique_ptr<detail::failure_notice> notice;
     };
+
+    void mark_read() const {
+        if (auto* const notice = detail::notice_of(*this)) [[unlikely]]
+            notice->mark_read();
+    }
 
     void keep(std::unique_ptr<detail::outgoing> message) {
         assert(details_);
@@ -58,6 +80,7 @@ class publish_outcome {
     }
     /// Null if there is none. Copies of an outcome share the message.
     std::unique_ptr<detail::outgoing> take_message() const {
+        mark_read();
         return details_ ? std::move(details_->message) : nullptr;
     }
 
@@ -68,6 +91,10 @@ class publish_outcome {
 };
 
 namespace detail {
+
+inline failure_notice* notice_of(const publish_outcome& outcome) {
+    return outcome.details_ ? outcome.details_->notice.get() : nullptr;
+}
 
 /// An outcome converts to this, so that a program's own overloads win: see `enum_name`.
 class printed_outcome {

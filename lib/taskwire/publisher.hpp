@@ -78,7 +78,7 @@ class publisher : public detail::settling<publisher> {
 
     /// Waits for all outcomes, then closes the channel: see `connect_options::flush_timeout`.
     /// Cancelling abandons the messages. Completes with (error): errc::messages_unconfirmed if it
-    /// gives up.
+    /// gives up, or if a failed outcome was not read.
     asio::awaitable<void> close() const;
     template <class Token = asio::use_awaitable_t<>>
     auto close(Token&& token) const;

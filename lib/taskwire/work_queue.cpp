@@ -13,6 +13,7 @@ struct blocking_task {
     bool has_ended = false;
     failure fault;
     task_result result;
+    std::unique_ptr<failure_notice> notice;
     waiters<> waiting;
 };
 
@@ -35,6 +36,8 @@ Result pending<Result>::get() const {
     if (!task->has_ended)
         locked.demand("a task", task->waiting,
                       std::bind_front(&detail::waiters<>::add, &task->waiting));
+    if (task->notice)
+        task->notice->mark_read();
     if (task->fault)
         throw error{task->fault};
     if constexpr (std::same_as<Result, task_result>)
@@ -110,6 +113,7 @@ pending<Result> work_queue::start(detail::task_request request) const {
         [task = started.task_](const failure& fault, task_result&& result) {
             task->has_ended = true;
             task->fault = fault;
+            task->notice = task->core->watch_reading(fault, result);
             task->result = std::move(result);
             task->waiting.complete_all({});
         },

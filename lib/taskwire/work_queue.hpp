@@ -4,6 +4,8 @@
 #include <string>
 #include <string_view>
 
+#include <asio/detached.hpp>
+
 #include <taskwire/blocking.hpp>
 #include <taskwire/body_view.hpp>
 #include <taskwire/client.hpp>
@@ -52,8 +54,9 @@ class work_queue {
             [task = request{request::kind::submit, body, options}](
                 core& self, detail::operation_id operation, auto done) mutable {
                 self.start(std::move(task), operation,
-                           [done = std::move(done)](const failure& fault,
-                                                    const task_result& confirmed) mutable {
+                           [&self, done = std::move(done)](const failure& fault,
+                                                           const task_result& confirmed) mutable {
+                               report_if_detached<Token>(self, fault, confirmed);
                                done(fault, std::string{confirmed.id()});
                            });
             });
@@ -67,12 +70,17 @@ class work_queue {
             handle_.core(), std::forward<Token>(token),
             [task = request{request::kind::call, body, options}](
                 core& self, detail::operation_id operation, auto done) mutable {
-                self.start(std::move(task), operation, std::move(done));
+                self.start(std::move(task), operation,
+                           [&self, done = std::move(done)](const failure& fault,
+                                                           task_result&& result) mutable {
+                               report_if_detached<Token>(self, fault, result);
+                               done(fault, std::move(result));
+                           });
             });
     }
 
     /// Fails the calls in flight, waits for the submits, and deletes the reply queue. Completes
-    /// with (error).
+    /// with (error), like `publisher::close`.
     template <class Token = asio::use_awaitable_t<>>
     auto close(Token&& token = {}) const {
         return detail::initiate<>(handle_.core(), std::forward<Token>(token),
@@ -89,6 +97,13 @@ class work_queue {
     using request = detail::task_request;
 
     explicit work_queue(detail::handle<core> handle) : handle_(std::move(handle)) {}
+
+    /// Any other token is assumed to read the error.
+    template <class Token>
+    static void report_if_detached(core& source, const failure& fault, const task_result& result) {
+        if (std::same_as<std::decay_t<Token>, asio::detached_t>)
+            source.watch_reading(fault, result).reset();
+    }
 
     detail::handle<core> handle_;
 };

@@ -37,6 +37,9 @@ struct publisher_options {
     /// How often a message is sent again after losses that it may have caused: the broker blamed a
     /// publish, or had answered none on that connection. Other losses are not counted.
     std::uint32_t republish_max = 3;
+    /// An outcome other than `confirmed` that is destroyed unread goes to the log, or else to
+    /// stderr, and fails the next `close` of the publisher or its client.
+    bool report_unread_failures = true;
 };
 
 } // namespace taskwire

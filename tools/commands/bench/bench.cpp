@@ -182,6 +182,7 @@ asio::awaitable<void> bench::open_producers() {
     publisher_options limits;
     limits.unconfirmed_count_max = options_.window;
     limits.confirm_timeout = options_.confirm_timeout;
+    limits.report_unread_failures = false;
     for (std::size_t i = 0; i < options_.producers; ++i) {
         const publisher to = co_await publisher::open(publishing_, limits);
         producers_.push_back(std::make_unique<producer_lane>(strand_, load_, i, to));

@@ -180,6 +180,7 @@ asio::awaitable<void> producer::open_publisher() {
     limits.waiting_bytes_max = options_.window_bytes;
     limits.confirm_timeout = options_.confirm_timeout;
     limits.on_loss = on_loss::publish_again;
+    limits.report_unread_failures = false;
     publisher_ = co_await client_.open_publisher(limits);
 }
 

@@ -10,7 +10,8 @@ namespace taskwire::tools {
 
 /// For a publisher whose caller decides whether to publish a message again.
 inline constexpr publisher_options single_attempt{.confirm_timeout = std::chrono::seconds{30},
-                                                  .on_loss = on_loss::report};
+                                                  .on_loss = on_loss::report,
+                                                  .report_unread_failures = false};
 
 /// Closes a client without waiting for its unconfirmed messages. Completes with (error).
 template <class Token>

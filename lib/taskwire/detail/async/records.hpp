@@ -12,6 +12,7 @@
 #include <taskwire/connect_options.hpp>
 #include <taskwire/counters.hpp>
 #include <taskwire/detail/async/body_pool.hpp>
+#include <taskwire/detail/async/unread_failures.hpp>
 #include <taskwire/log.hpp>
 
 namespace taskwire::detail {
@@ -62,6 +63,7 @@ struct records {
     std::chrono::milliseconds flush_timeout{};
     std::size_t flush_count = 0; ///< of flushes in progress
     time_point flushed_at{};     ///< when the last one ended
+    unread_failures unread;
     const std::shared_ptr<connection_status> status = std::make_shared<connection_status>();
 };
 

@@ -12,7 +12,8 @@ namespace {
 /// Tasks have their own deadlines, so `confirm_timeout` is long. It only serves to replace a
 /// channel that confirms nothing.
 constexpr publisher_options task_publishing{.confirm_timeout = std::chrono::minutes{10},
-                                            .on_loss = on_loss::publish_again};
+                                            .on_loss = on_loss::publish_again,
+                                            .report_unread_failures = false};
 constexpr std::chrono::milliseconds election_pause{500};
 
 failure explain_unconfirmed(const publish_outcome& outcome, const std::string& target) {

@@ -36,6 +36,9 @@ class work_queue_core : public std::enable_shared_from_this<work_queue_core> {
     void start(task_request request, operation_id operation, result_callback done,
                bool waits_for_room = false);
     bool is_overfull() const;
+    /// For what `start` has called back with. Null if the task was confirmed, which a failed call
+    /// shows by the id in its result.
+    std::unique_ptr<failure_notice> watch_reading(const failure& fault, const task_result& result);
     /// Calls back when a task was confirmed or has ended.
     void wait_progress(operation_id operation, close_callback done) {
         progress_waiters_.add(operation, std::move(done));

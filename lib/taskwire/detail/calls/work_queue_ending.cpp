@@ -27,9 +27,18 @@ void work_queue_core::complete(task_map::iterator position, const failure& fault
     unconfirmed_bytes_ -= task.request.body.size();
     if (task.is_flushed)
         flush_.on_outcome(/*is_answer=*/!fault);
+    if (fault && task.arrived == arrival::confirmed)
+        result = task_result{task.request.id};
     auto done = std::move(task.done);
     tasks_.erase(position);
     done.call_in_place(fault, std::move(result));
+}
+
+std::unique_ptr<failure_notice> work_queue_core::watch_reading(const failure& fault,
+                                                               const task_result& result) {
+    if (!fault || !result.id().empty())
+        return nullptr;
+    return queue().records().unread.watch(queue(), weak_from_this(), fault.code, describe(fault));
 }
 
 /// Stops publishing the task, and adds to the error whether it can still run.
@@ -119,12 +128,9 @@ void work_queue_core::close(operation_id operation, close_callback done) {
     fail_if(refusal_, [](const pending_task& task) {
         return task.request.operation == task_request::kind::call;
     });
-    const auto dropped_count = std::make_shared<std::size_t>(0);
-    flush(flush_scope::all, [dropped_count](std::size_t count) { *dropped_count = count; });
-    close_when_idle(operation,
-                    [dropped_count, done = std::move(done)](const failure& cancelled) mutable {
-                        done(cancelled ? cancelled : flush_failure(*dropped_count));
-                    });
+    close_report report{queue(), weak_from_this(), std::move(done)};
+    flush(flush_scope::all, std::move(report.on_flushed));
+    close_when_idle(operation, std::move(report.on_closed));
 }
 
 void work_queue_core::flush(flush_scope scope, flush_callback done) {

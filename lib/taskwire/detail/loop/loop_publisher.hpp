@@ -22,7 +22,9 @@ class loop_publisher : public std::enable_shared_from_this<loop_publisher> {
         : client_(client),
           options_(options),
           done_step_count_(done_step_count),
-          timer_(client.get_strand()) {}
+          timer_(client.get_strand()) {
+        options_.report_unread_failures = false; // each one goes to a callback, or is printed
+    }
 
     /// Sends the message when `step_count` steps are done.
     void publish(outgoing message, std::uint64_t step_count, outcome_callback done);

@@ -72,4 +72,19 @@ void print_flush_failure(std::size_t count) {
         print_to_stderr(describe(fault));
 }
 
+/// The result is taken behind the handlers of the last outcomes, which may discard them.
+close_report::close_report(completion_queue& queue, failure_source source, close_callback done) {
+    const auto dropped_count = std::make_shared<std::size_t>(0);
+    on_flushed = [dropped_count](std::size_t count) { *dropped_count = count; };
+    on_closed = [&queue, dropped_count, source = std::move(source),
+                 done = std::move(done)](const failure& cancelled) mutable {
+        if (cancelled)
+            return done(cancelled);
+        queue.push([&queue, dropped_count, source, done = std::move(done)]() mutable {
+            const auto unread = queue.records().unread.take(source);
+            done(*dropped_count != 0 ? flush_failure(*dropped_count) : unread);
+        });
+    };
+}
+
 } // namespace taskwire::detail

@@ -9,6 +9,7 @@
 #include <asio/steady_timer.hpp>
 
 #include <taskwire/detail/async/completion_queue.hpp>
+#include <taskwire/detail/async/completions.hpp>
 #include <taskwire/failure.hpp>
 #include <taskwire/proto/flush_wait.hpp>
 
@@ -60,5 +61,14 @@ class flush_timer {
 failure flush_failure(std::size_t count, std::string_view cause = {});
 /// Prints that failure, for an end that has no result.
 void print_flush_failure(std::size_t count);
+
+/// Wraps the callback of a publisher's or work queue's `close`. It fails if the flush has given up
+/// messages, and otherwise if `source` has unread failures.
+struct close_report {
+    close_report(completion_queue& queue, failure_source source, close_callback done);
+
+    flush_callback on_flushed;
+    close_callback on_closed;
+};
 
 } // namespace taskwire::detail

@@ -29,12 +29,9 @@ void publisher_core::drop_messages() {
 }
 
 void publisher_core::close(operation_id operation, close_callback done) {
-    const auto dropped_count = std::make_shared<std::size_t>(0);
-    flush(flush_scope::all, [dropped_count](std::size_t count) { *dropped_count = count; });
-    close_when_drained(operation,
-                       [dropped_count, done = std::move(done)](const failure& cancelled) mutable {
-                           done(cancelled ? cancelled : flush_failure(*dropped_count));
-                       });
+    close_report report{*queue_, weak_from_this(), std::move(done)};
+    flush(flush_scope::all, std::move(report.on_flushed));
+    close_when_drained(operation, std::move(report.on_closed));
 }
 
 /// A client's publisher goes on for as long as the client does, which flushes it at its own end. So

@@ -59,7 +59,14 @@ bool publisher_core::is_writable() const {
 /// For a message that never enters the window.
 void publisher_core::refuse(outcome_callback& done, publish_outcome why) {
     ++queue_->records().counted.refused;
+    watch_reading(why);
     done(std::move(why));
+}
+
+void publisher_core::watch_reading(publish_outcome& failed) {
+    if (options().report_unread_failures)
+        failed.details_->notice = queue_->records().unread.watch(*queue_, weak_from_this(),
+                                                                 failed.code(), to_string(failed));
 }
 
 TASKWIRE_INLINE publisher_core::entry& publisher_core::enter(proto::ticket which,
@@ -274,7 +281,9 @@ TASKWIRE_INLINE void publisher_core::complete(proto::ticket which, publish_outco
         outcome.keep(std::move(ended.message));
     ended.message = nullptr;
     ended.returned = nullptr;
-    const bool is_answer = proto::is_answer(outcome.kind_);
+    const bool is_answer = proto::is_answer(outcome.status());
+    if (!outcome.confirmed()) [[unlikely]]
+        watch_reading(outcome);
     if (ended.done) { // else there was no memory for the callback
         ended.done.call_in_place(std::move(outcome));
         ended.done.reset();

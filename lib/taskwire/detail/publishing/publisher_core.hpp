@@ -74,6 +74,8 @@ class publisher_core : public std::enable_shared_from_this<publisher_core> {
                  const offered_body& body, operation_id operation, outcome_callback&& done);
     /// The same for a message that owns its bytes already.
     void publish(outgoing message, operation_id operation, outcome_callback done);
+    /// Has a failure reported if the program does not read it.
+    void watch_reading(publish_outcome& failed);
     void request(proto::encoded_method method, operation_id operation, reply_callback done);
     /// For a message that a request has brought.
     template <class Method>

@@ -65,7 +65,12 @@ void client_core::release(const std::shared_ptr<void>& /*held*/) {
 void client_core::close_at_once(operation_id operation, close_callback done) {
     if (done)
         wait_closed(operation, [this, done = std::move(done)](const failure& cancelled) mutable {
-            done(cancelled ? cancelled : take_close_result());
+            if (cancelled)
+                return done(cancelled);
+            // Behind the handlers of the last outcomes, which may discard them.
+            queue_->push([self = shared_from_this(), done = std::move(done)]() mutable {
+                done(self->take_close_result());
+            });
         });
     closing_ = operation;
     closing_waiters_.complete_all({});
@@ -73,11 +78,16 @@ void client_core::close_at_once(operation_id operation, close_callback done) {
         stop();
 }
 
+/// Only the first close reports messages, although the program may drop their outcomes later.
 failure client_core::take_close_result() {
-    const auto unfinished = std::exchange(unfinished_, {});
+    if (std::exchange(has_reported_close_, true))
+        return close_failure();
     if (dropped_count_ != 0)
-        return flush_failure(std::exchange(dropped_count_, 0), reason_of(unfinished).text);
-    return unfinished ? unfinished : close_failure();
+        return flush_failure(dropped_count_, reason_of(unfinished_).text);
+    if (unfinished_)
+        return unfinished_;
+    const auto unread = queue_->records().unread.take_all();
+    return unread ? unread : close_failure();
 }
 
 void client_core::delay_close(operation_id operation, close_callback on_closing,

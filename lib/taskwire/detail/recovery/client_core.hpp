@@ -181,6 +181,7 @@ class client_core : public std::enable_shared_from_this<client_core> {
     std::optional<operation_id> closing_; ///< the last call of `close`
     failure unfinished_;
     std::size_t dropped_count_ = 0; ///< of messages, by the flush of a `close`
+    bool has_reported_close_ = false;
     waiters<> close_waiters_;
 };
 
