@@ -21,7 +21,7 @@ endfunction()
 # These mostly wait for timers, so more of them fit beside each other. A name stands for each test
 # that ends with it.
 set(waiting_tests lib.client lib.consumer lib.loss lib.refusal blocking.scripted blocking.slow-exit
-    tools.process broker.fault away contract.stall cluster.scripted
+    tools.process broker.fault away contract.outages contract.stall cluster.scripted
     broker-classic_queue_node_down broker-load_balancer broker-password_rotation
     delete-queue_and_leftovers
     pause_resume-workers_and_outages producer-broker_faults producer-lost_results

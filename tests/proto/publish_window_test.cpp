@@ -151,6 +151,17 @@ TEST_CASE("after the end a loss sends nothing again, and each message has its ou
     CHECK(with.window.awaited_count() == 0);
 }
 
+TEST_CASE("cancel_all ends each message that has no outcome, in order") {
+    publishing with{{.unconfirmed_count_max = 3}};
+    for (const auto* name : {"a", "b", "c", "d"})
+        with.publish(name);
+    with.cancel("b");
+    CHECK(with.ended() == words{"b unknown"});
+    with.window.cancel_all();
+    CHECK(with.ended() == words{"a unknown", "c unknown", "d refused"});
+    CHECK(with.window.awaited_count() == 0);
+}
+
 TEST_CASE("messages allocate nothing once the window is warm") {
     publisher_options options;
     options.unconfirmed_count_max = 8;

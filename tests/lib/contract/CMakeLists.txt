@@ -3,8 +3,9 @@ if(NOT TARGET taskwire_testing)
     return()
 endif()
 
-add_executable(contract_test closing_test.cpp large_bodies_test.cpp ordering_test.cpp
-    retrying_test.cpp settling_test.cpp status_test.cpp timeouts_test.cpp)
+add_executable(contract_test closing_test.cpp flushing_test.cpp large_bodies_test.cpp
+    ordering_test.cpp retrying_test.cpp settling_test.cpp status_test.cpp timeouts_test.cpp
+    unread_test.cpp)
 target_link_libraries(contract_test PRIVATE taskwire::testing taskwire_test_main)
 foreach(api IN ITEMS asio blocking loop)
     set(cases --test-case=*<${api}>)
@@ -14,6 +15,12 @@ foreach(api IN ITEMS asio blocking loop)
 endforeach()
 taskwire_add_test(contract.in-process default THREADED COMMAND contract_test --test-suite=contract)
 taskwire_add_test(contract.stall extra COMMAND contract_test --test-suite=stall)
+
+add_executable(outages_test outages_test.cpp)
+target_link_libraries(outages_test PRIVATE taskwire::client taskwire_test_main)
+taskwire_add_test(contract.outages extra OWN_BROKER NEWEST_VERSION_FIRST
+    COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/../testing/on_own_broker.sh $<TARGET_FILE:outages_test>
+    ENVIRONMENT TASKWIRE_SCENARIO_BROKER_SH=${broker_sh} PROPERTIES TIMEOUT 900)
 
 # Random consumer lives. The timeout is for the long form.
 add_executable(lives_test lives/driver.cpp lives/ledger.cpp lives/lives_test.cpp lives/plan.cpp

@@ -1,0 +1,33 @@
+#include <doctest/doctest.h>
+
+#include <taskwire/proto/flush_wait.hpp>
+
+namespace taskwire::test {
+
+TEST_CASE("a flush lasts while answers come, and gives up after its timeout without one") {
+    using namespace std::chrono_literals;
+    constexpr time_point began{1h};
+    proto::flush_wait flush{30s};
+    flush.add(0, began - 1min);
+    CHECK(flush.deadline() == never);
+    flush.add(3, began);
+    CHECK(flush.deadline() == began + 30s);
+    flush.on_outcome(/*is_answer=*/true, began + 29s);
+    CHECK(flush.deadline() == began + 59s);
+
+    SUBCASE("neither a timeout nor a second close prolongs it") {
+        flush.on_outcome(/*is_answer=*/false, began + 40s);
+        flush.add(4, began + 50s);
+        CHECK(flush.deadline() == began + 59s);
+        CHECK(flush.give_up() == 5);
+        flush.on_outcome(/*is_answer=*/false, began + 59s);
+    }
+    SUBCASE("the last outcome ends it") {
+        flush.on_outcome(/*is_answer=*/true, began + 58s);
+        flush.on_outcome(/*is_answer=*/true, began + 87s);
+    }
+    CHECK_FALSE(flush.is_waiting());
+    CHECK(flush.deadline() == never);
+}
+
+} // namespace taskwire::test
