@@ -27,7 +27,7 @@
 ///         publishes each line as a task, whose id is the line, again after each loss and after a
 ///         nack; prints the id of each that is confirmed. Exits 0 when all are, 75 when not.
 ///     taskwire-chaos-load produce-in-cluster URL QUEUE HEARTBEAT_S < LINES
-///         the same with the settings of lib/docs/clusters.md, and the default confirm timeout
+///         the same with the settings of lib/docs/clusters.md
 ///     taskwire-chaos-load consume URL QUEUE HEARTBEAT_S
 ///         prints "BODY REDELIVERED ID" of each delivery, then acknowledges it, until INT or TERM
 ///     taskwire-chaos-load flood URL QUEUE COUNT
@@ -116,8 +116,7 @@ class program {
     int status() const { return status_; }
     /// A busy machine may keep a broker blocked for longer than a user would wait.
     std::chrono::milliseconds confirm_timeout() const {
-        return options_.leave_silent_node ? publisher_options{}.confirm_timeout
-                                          : std::chrono::minutes{10};
+        return options_.leave_silent_node ? std::chrono::seconds{30} : std::chrono::minutes{10};
     }
     const client& on() const { return client_; }
 

@@ -17,6 +17,7 @@ TEST_SUITE("client") {
         recovering with;
         publisher_options limits;
         limits.unconfirmed_count_max = 1;
+        limits.on_loss = on_loss::report;
         const auto to = with.open_publisher(limits);
         auto sent = with.publish(to, "sent");
         auto waits = with.publish(to, "waits");
@@ -89,8 +90,8 @@ TEST_SUITE("client") {
         CHECK(take(std::move(last)).confirmed());
     }
 
-    TEST_CASE("publish_again: what is unconfirmed when the client closes is unknown") {
-        recovering with;
+    TEST_CASE("publish_again: what is unconfirmed when the client gives up is unknown") {
+        recovering with{without_flush()};
         publisher_options limits;
         limits.on_loss = on_loss::publish_again;
         const auto to = with.open_publisher(limits);
@@ -100,7 +101,7 @@ TEST_SUITE("client") {
         with.far.expect<spec::connection::close>();
         with.far.send(0, spec::connection::close_ok{});
         CHECK(take(std::move(outcome)).what() == kind::unknown);
-        take(std::move(closing));
+        CHECK(failure_of(std::move(closing)).code() == errc::messages_unconfirmed);
     }
 
     TEST_CASE("what is cancelled before it was sent takes no place among those that wait") {
@@ -137,6 +138,7 @@ TEST_SUITE("client") {
         recovering with;
         publisher_options limits;
         limits.confirm_timeout = 1s;
+        limits.on_loss = on_loss::report;
         const auto reporting = with.open_publisher(limits);
         limits.on_loss = on_loss::publish_again;
         const auto keeping = with.open_publisher(limits);

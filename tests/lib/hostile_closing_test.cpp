@@ -66,6 +66,7 @@ TEST_SUITE("hostile-breach") {
         options.recovery.pause_max /= haste;
         options.recovery.stable_after /= haste;
         options.seed = 1;
+        options.connect.flush_timeout = 0ms;
         auto opening = client::open(runner.executor(), options, use_future);
         std::optional<peer> far = listener.accept();
         far->open();
@@ -92,7 +93,7 @@ TEST_SUITE("hostile-breach") {
                 accept_publisher(*far);
             }
         }
-        take(near.close(use_future));
+        CHECK(failure_of(near.close(use_future)).code() == errc::messages_unconfirmed);
         if (is_long_run())
             MESSAGE(connections, " connections and ", bytes, " bytes in a minute");
         CHECK(connections >= 3);

@@ -1,5 +1,7 @@
 #include <doctest/doctest.h>
 
+#include <asio/bind_cancellation_slot.hpp>
+
 #include "publishing.hpp"
 #include "recovering.hpp"
 
@@ -12,7 +14,7 @@ using kind = publish_outcome::kind;
 TEST_SUITE("publisher") {
     TEST_CASE("a client's publisher closes when its last message ends with its channel") {
         recovering with;
-        auto to = with.open_publisher();
+        auto to = with.open_publisher({.on_loss = on_loss::report});
         auto one = recovering::publish(to, "one");
         CHECK(with.far.expect_message().body == "one");
         std::future<void> closed;
@@ -45,19 +47,25 @@ TEST_SUITE("publisher") {
         with.request(spec::queue::declare{.queue = "q"}, spec::queue::declare_ok{"q", 0, 0});
     }
 
-    TEST_CASE("a publisher is drained, and closed, when its client closes before the last answer") {
+    TEST_CASE("a publisher is drained, and closed, when its client abandons the last message") {
         recovering with;
         const auto to = with.open_publisher();
         auto one = recovering::publish(to, "one");
         CHECK(with.far.expect_message().body == "one");
         auto drained = to.drain(use_future);
         auto closed = to.close(use_future);
-        auto ended = with.near.close(use_future);
+        asio::cancellation_signal signal;
+        std::promise<std::error_code> ended;
+        asio::post(with.near.get_executor(), [&] {
+            with.near.close(asio::bind_cancellation_slot(
+                signal.slot(), [&](std::error_code code) { ended.set_value(code); }));
+            signal.emit(asio::cancellation_type::terminal);
+        });
         with.far.expect_goodbye();
         CHECK(take(std::move(one)).what() == kind::unknown);
         take(std::move(drained));
         take(std::move(closed));
-        take(std::move(ended));
+        CHECK(take(ended.get_future()) == std::error_code{asio::error::operation_aborted});
     }
 
     TEST_CASE("a publisher asks on its own channel, and settles what the answer brings") {

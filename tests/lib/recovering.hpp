@@ -13,6 +13,12 @@ inline client_options with_short_request_timeout(client_options options = {}) {
     return options;
 }
 
+/// For a test in which a close gives up.
+inline client_options without_flush(client_options options = {}) {
+    options.connect.flush_timeout = 0ms;
+    return options;
+}
+
 /// A client that connects again and again to a server which the test plays.
 /// *Lifetimes*: as for `connected`.
 class recovering {
@@ -21,7 +27,9 @@ class recovering {
                         const tune& offer = {})
         : offer_(offer) {
         const auto request_timeout = options.connect.protocol.request_timeout;
+        const auto flush_timeout = options.connect.flush_timeout;
         options.connect = options_for(listener.port());
+        options.connect.flush_timeout = flush_timeout;
         options.connect.protocol.request_timeout = request_timeout;
         for (auto& each : others)
             options.connect.endpoints.push_back(std::move(each));

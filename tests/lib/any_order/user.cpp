@@ -74,6 +74,7 @@ connect_options options_of(std::uint16_t port) {
     result.endpoints = {where, where}; // after a failed login it moves on
     result.protocol.heartbeat = 0s;
     result.protocol.close_timeout = 2s;
+    result.flush_timeout = 20ms;
     return result;
 }
 

@@ -87,6 +87,7 @@ class program {
         client_options result;
         result.connect.endpoints = {{"127.0.0.1", port_, false}};
         result.connect.protocol.close_timeout = 50ms;
+        result.connect.flush_timeout = 50ms;
         result.recovery.pause_first = 1ms;
         result.recovery.pause_max = 5ms;
         result.on_event = [this](const any_client_event&) { misbehave(); };

@@ -23,6 +23,12 @@ inline client_options options_at(std::uint16_t port, client_options options = {}
     return options;
 }
 
+inline client_options flushing_for(std::chrono::milliseconds timeout) {
+    client_options options;
+    options.connect.flush_timeout = timeout;
+    return options;
+}
+
 /// Reads up to the client's channel.close, or else to the end of the connection.
 inline bool has_closed_a_channel(peer& broker) {
     while (const auto frame = broker.next_frame())

@@ -72,7 +72,7 @@ int status_of(pid_t child, int options = 0) {
 
 TEST_SUITE_BEGIN("process");
 
-TEST_CASE("std::exit writes the messages that linger") {
+TEST_CASE("std::exit writes the messages that linger, and waits for their confirms") {
     server listener;
     const auto child = start_child([&] {
         const blocking::client client{options_at(listener.port()), no_deputy};
@@ -84,6 +84,8 @@ TEST_CASE("std::exit writes the messages that linger") {
     far.open();
     played::accept_publisher(far);
     CHECK(far.expect_message().body == "last");
+    REQUIRE_FALSE(far.is_left_within(1'500ms));
+    far.send(1, basic::ack{1});
     CHECK(status_of(child) == 0);
 }
 
@@ -115,9 +117,10 @@ TEST_CASE("std::exit makes another round trip behind the message of a static des
     auto far = listener.accept();
     far.open();
     played::accept_publisher(far);
-    for (const std::string_view body : {"early", "late"}) {
+    for (std::uint64_t sequence = 0; const std::string_view body : {"early", "late"}) {
         const auto message = far.expect_message();
         CHECK(message.body == body);
+        far.send(message.channel, basic::ack{++sequence});
         far.expect<basic::cancel>();
         far.send(message.channel, basic::cancel_ok{"amq.taskwire-round-trip"});
     }
@@ -141,8 +144,12 @@ TEST_CASE("std::exit writes the tasks behind a large one, before its round trip"
     far.expect<spec::channel::close>();
     far.send(side, spec::channel::close_ok{});
     played::accept_publisher(far);
-    CHECK(far.expect_message().body.size() == 5'000);
+    const auto large = far.expect_message();
+    CHECK(large.body.size() == 5'000);
+    far.send(large.channel, basic::ack{1});
     CHECK(far.expect_message().body == "last");
+    far.send(large.channel, basic::ack{2});
+    far.expect<basic::cancel>();
     far.hang_up();
     CHECK(status_of(child) == 0);
 }
@@ -198,12 +205,8 @@ TEST_CASE("std::exit waits for a started task as long as the broker answers" *
     std::vector<std::string> bodies{"a", "b", "c"};
     std::vector<std::chrono::seconds> confirm_delays;
     bool hangs_up = false;
-    SUBCASE("even if that takes more than five seconds") {
+    SUBCASE("even if that takes longer than flush_timeout") {
         confirm_delays = {2s, 2s, 2s};
-    }
-    SUBCASE("or a large body may still be on its way") {
-        bodies = {std::string(400'000, 'x')};
-        confirm_delays = {6s};
     }
     SUBCASE("but not for a silent broker") {}
     SUBCASE("nor for a large body without a connection") {
@@ -212,7 +215,7 @@ TEST_CASE("std::exit waits for a started task as long as the broker answers" *
     }
     server listener;
     const auto child = start_child([&] {
-        const blocking::client client{options_at(listener.port())};
+        const blocking::client client{options_at(listener.port(), flushing_for(4s))};
         const auto tasks = blocking::work_queue::open(client, "q");
         for (const std::string& each : bodies)
             static_cast<void>(tasks.start_submit(each));
@@ -308,6 +311,8 @@ TEST_CASE("a global client with TLS reconnects during exit") {
         CHECK(far.expect_message().body == "last");
         if (confirms) {
             far.send(1, basic::ack{1});
+            far.expect<basic::cancel>();
+            far.send(1, basic::cancel_ok{"amq.taskwire-round-trip"});
             far.expect<spec::channel::close>();
             far.send(1, spec::channel::close_ok{});
             far.expect<spec::connection::close>();
@@ -399,9 +404,10 @@ TEST_CASE("a thread that waits for a delivery can be cancelled, and takes none a
     REQUIRE(consumer.next());
     batch.publish({}, {}, "leaves when a call waits");
     std::thread reader{[&] { static_cast<void>(consumer.next()); }};
-    pair.far.expect_message();
+    const auto channel = pair.far.expect_message().channel;
     ::pthread_cancel(reader.native_handle());
     reader.join();
+    pair.far.send(channel, basic::ack{1});
     pair.deliver(2, "second");
     CHECK(consumer.next_within(20s).value().body() == "second");
 }

@@ -55,6 +55,7 @@ TEST_CASE("each thread has its own deadline") {
     CHECK(std::chrono::steady_clock::now() - began >= 300ms);
     with.far.send(2, basic::ack{2, true});
     CHECK(longest.get().confirmed());
+    CHECK(longer.get().code() == errc::request_timed_out);
 }
 
 TEST_CASE("a server that stops reading holds no call beyond its deadline") {
@@ -69,7 +70,7 @@ TEST_CASE("a server that stops reading holds no call beyond its deadline") {
 
 TEST_CASE("a loss ends a publish, whichever way it reads") {
     played with{no_deputy};
-    const auto publisher = with.open_publisher();
+    const auto publisher = with.open_publisher({.on_loss = on_loss::report});
     auto publishing = aside([&] { return publisher.publish({}, {}, "m"); });
     with.far.expect_message();
     SUBCASE("by a reset") {
@@ -155,11 +156,13 @@ TEST_CASE("the outcome of each oversized message names its own size") {
 }
 
 TEST_CASE("the last handle gives up on a silent broker") {
-    played with{{.call_timeout = 3s}};
+    played with{{}, flushing_for(100ms)};
     with.near->stop_on_signals({SIGINT});
     blocking::batch{with.open_publisher({.confirm_timeout = 1h})}.publish({}, {}, "last");
     with.near.reset();
     CHECK(with.far.expect_message().body == "last");
+    with.far.expect<spec::channel::close>();
+    with.far.expect<spec::connection::close>();
     with.far.expect_eof();
 }
 

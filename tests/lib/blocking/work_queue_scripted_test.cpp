@@ -203,13 +203,10 @@ TEST_CASE_FIXTURE(played_work_queue, "a large task without a confirm does not st
     CHECK_NOTHROW(next.get());
 }
 
-TEST_CASE_FIXTURE(played_work_queue, "closing the client does not wait for a call's long timeout") {
-    auto opening =
-        aside([&] { return blocking::work_queue::open(*pair.near, "q", {.timeout = 2s}); });
-    accept_check_and_publisher();
-    const auto brief = opening.get();
-    const auto task = brief.start_call("", {.id = "m-1", .timeout = 1h});
-    CHECK(says(thrown_by([&] { pair.near->close(); }), "task 'm-1'"));
+TEST_CASE("closing the client does not wait for a call's long timeout") {
+    const played_work_queue queue{flushing_for(100ms)};
+    const auto task = queue.tasks.start_call("", {.id = "m-1", .timeout = 1h});
+    CHECK(says(thrown_by([&] { queue.pair.near->close(); }), "task 'm-1'"));
 }
 
 TEST_CASE("closing the client fails if the recovery gives up meanwhile") {

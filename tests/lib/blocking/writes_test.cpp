@@ -12,6 +12,7 @@ TEST_CASE("a batch's messages leave without a further call") {
         batch.publish({}, {}, body);
         CHECK(with.far.expect_message().body == body);
     }
+    with.far.send(1, basic::ack{3, true});
 }
 
 TEST_CASE("a batch waits for its window, writes once, and names what is not confirmed") {
@@ -59,6 +60,7 @@ TEST_CASE("a batch writes half of its window early, but seldom while that is in 
     confirm_while_it_waits(1, 1);
     confirm_while_it_waits(1, 1);
     with.far.expect_message(); // the answers come apart
+    with.far.send(1, basic::ack{count, true});
 }
 
 // Those of a slow caller leave even earlier: see session::early_write_after.

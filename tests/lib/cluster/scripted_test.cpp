@@ -94,7 +94,8 @@ struct client_of_three_hosts : node_and_client {
 
     void open_with_timeout(std::chrono::milliseconds timeout) {
         open();
-        sender = node.serve(program.open_publisher({.confirm_timeout = timeout}, use_future));
+        sender = node.serve(program.open_publisher(
+            {.confirm_timeout = timeout, .on_loss = on_loss::report}, use_future));
     }
 };
 
@@ -105,7 +106,8 @@ TEST_CASE_FIXTURE(client_of_three_hosts, "a publisher leaves a node that confirm
     open();
     sender = node.serve(program.open_publisher({.on_loss = on_loss::publish_again}, use_future));
     auto outcome = publish();
-    const auto hasty = node.serve(program.open_publisher({.confirm_timeout = 8s}, use_future));
+    const auto hasty = node.serve(
+        program.open_publisher({.confirm_timeout = 8s, .on_loss = on_loss::report}, use_future));
     const auto lost = node.serve(hasty.publish({.exchange = "events"}, {}, "news", use_future));
     CHECK(lost.code() == errc::confirms_missed);
     CHECK(await<client_event::lost>().why.code == errc::confirms_missed);

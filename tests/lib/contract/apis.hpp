@@ -16,6 +16,8 @@
 /// A program with one consumer, in each of the three APIs, behind the same calls.
 namespace taskwire::test {
 
+inline constexpr publisher_options forgetful{.report_unread_failures = false};
+
 class asio_api {
   public:
     explicit asio_api(const client_options& options)
@@ -45,7 +47,7 @@ class asio_api {
 
     void publish_and_forget() {
         if (!publisher_)
-            publisher_ = take(client_.open_publisher({}, use_future));
+            publisher_ = take(client_.open_publisher(forgetful, use_future));
         publisher_.publish({}, {}, "", [](const publish_outcome&) {});
     }
     bool is_connected() const { return client_.is_connected(); }
@@ -89,7 +91,7 @@ class blocking_api {
 
     void publish_and_forget() {
         if (!messages_)
-            messages_ = blocking::batch{client_.open_publisher()};
+            messages_ = blocking::batch{client_.open_publisher(forgetful)};
         messages_.publish({}, {}, "");
     }
     bool is_connected() const { return client_.is_connected(); }

@@ -14,6 +14,7 @@ namespace taskwire::test {
 
 TEST_CASE_FIXTURE(scripted_loop, "close stops deliveries, and lets the last confirm settle one") {
     loop.drain_timeout = options.connect.protocol.close_timeout = 1h;
+    options.connect.flush_timeout = 1h;
     connect();
     publish("opens the channel");
     accept_publisher();
@@ -45,7 +46,7 @@ TEST_CASE_FIXTURE(scripted_loop, "close stops deliveries, and lets the last conf
 
 TEST_CASE_FIXTURE(scripted_loop, "close is bounded with publish_again, and reports each outcome") {
     loop.publisher.on_loss = on_loss::publish_again;
-    loop.drain_timeout = 10ms;
+    options.connect.flush_timeout = 10ms;
     start();
     publish("body");
     const auto send = [&] {
@@ -66,7 +67,7 @@ TEST_CASE_FIXTURE(scripted_loop, "close is bounded with publish_again, and repor
         broker = listener.accept();
     }
     client->close();
-    expect_trace({outcome, "closed request_timed_out"});
+    expect_trace({outcome, "closed messages_unconfirmed"});
 }
 
 TEST_CASE_FIXTURE(scripted_loop, "without messages, close does not wait for the end of an outage") {
@@ -178,6 +179,26 @@ TEST_CASE_FIXTURE(scripted_loop, "std::exit in a callback sends the last acknowl
     accept_consumer();
     deliver(1, 1);
     CHECK(broker.expect<basic::ack>()->delivery_tag == 1);
+    int status = -1;
+    ::waitpid(child, &status, 0);
+    CHECK(status == 0);
+}
+
+TEST_CASE_FIXTURE(scripted_loop, "std::exit waits for the last confirm") {
+    options.connect.flush_timeout = 1h;
+    static_cast<void>(std::fflush(nullptr));
+    const pid_t child = ::fork();
+    if (child == 0) {
+        ::alarm(15);
+        start();
+        publish("last");
+        std::exit(0);
+    }
+    accept();
+    accept_publisher();
+    const auto channel = broker.expect_message().channel;
+    CHECK_FALSE(broker.is_left_within(1'500ms));
+    broker.send(channel, basic::ack{1});
     int status = -1;
     ::waitpid(child, &status, 0);
     CHECK(status == 0);

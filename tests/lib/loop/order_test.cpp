@@ -100,6 +100,7 @@ TEST_CASE_FIXTURE(scripted_loop, "a failure without a callback goes to on_error"
 
 TEST_CASE_FIXTURE(scripted_loop, "what waits for the first connection has limits and deadlines") {
     loop.publisher.confirm_timeout = 1s;
+    loop.publisher.on_loss = on_loss::report;
     options.request_wait = 1ms;
     SUBCASE("by count") {
         loop.publisher.waiting_count_max = 2;

@@ -77,7 +77,7 @@ TEST_CASE("a close makes one more attempt for the messages that wait for a conne
     options.seed = 1;
     bool is_pausing = false;
     options.on_event = [&](const any_client_event&) { is_pausing = true; };
-    loop_client client{options, {.drain_timeout = patience}};
+    loop_client client{options};
     bool is_confirmed = false;
     client.publish({.routing_key = "orders"}, {}, "job",
                    [&](const publish_outcome& outcome) { is_confirmed = outcome.confirmed(); });

@@ -18,6 +18,8 @@ using trace_lines = std::vector<std::string>;
 /// the loop, so the loop is stalled unless the test runs it.
 class scripted_loop {
   public:
+    /// Many tests end with a message that the server has not confirmed.
+    scripted_loop() { options.connect.flush_timeout = 500ms; }
     ~scripted_loop() {
         broker.hang_up();
         client.reset();

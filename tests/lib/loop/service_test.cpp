@@ -13,6 +13,7 @@ struct loop_service {
     void start(loop_options settings = {}) {
         auto options = broker.options();
         options.connect.protocol.close_timeout = 10ms;
+        options.connect.flush_timeout = 500ms;
         options.connect.protocol.request_timeout = request_timeout;
         options.connect.on_blocked = [this](bool state, auto) { is_blocked = state; };
         if (has_log)
@@ -190,7 +191,7 @@ TEST_CASE_FIXTURE(loop_service, "a client refuses every method of a transaction"
 }
 
 TEST_CASE_FIXTURE(loop_service, "a message that times out names the outage or the alarm") {
-    start({.publisher = {.confirm_timeout = 1s}});
+    start({.publisher = {.confirm_timeout = 1s, .on_loss = on_loss::report}});
     const auto publish = [&] {
         client->publish({.routing_key = "jobs"}, {}, "order");
         run_until([&] { return client->unconfirmed_count() == 0; });

@@ -17,7 +17,7 @@ void consume_orders(testing::broker& broker, ack_order order,
     broker.fill("orders", {"tea", "milk"});
     broker.supervise([&] {
         const blocking::client client{broker.options()};
-        const auto publisher = client.open_publisher();
+        const auto publisher = client.open_publisher({.on_loss = on_loss::report});
         const auto consumer = client.open_consumer("orders");
         while (!broker.is_drained("orders")) {
             const auto message = consumer.next_within(1ms);
