@@ -7,8 +7,7 @@ asio::awaitable<int> flood(std::string url) {
     const auto options = taskwire::client_options::from_uri(url);
     auto client = co_await taskwire::client::open(co_await asio::this_coro::executor, options);
     auto queue = co_await client.request(taskwire::spec::queue::declare{.exclusive = true});
-    auto publisher = co_await client.open_publisher(
-        {.unconfirmed_count_max = 100'000, .confirm_timeout = std::chrono::minutes{5}});
+    auto publisher = co_await client.open_publisher({.unconfirmed_count_max = 100'000});
 
     const auto on_outcome = [](const taskwire::publish_outcome& outcome) {
         if (!outcome.confirmed())

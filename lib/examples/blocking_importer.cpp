@@ -11,8 +11,7 @@ int main(int argc, char** argv) try {
     const char* url = std::getenv("AMQP_URL");
     const taskwire::blocking::client client{url != nullptr ? url : "amqp://"};
     client.request(taskwire::spec::queue::declare{.queue = argv[1], .passive = true});
-    const taskwire::blocking::batch batch{
-        client.open_publisher({.on_loss = taskwire::on_loss::publish_again})};
+    const taskwire::blocking::batch batch{client.open_publisher()};
 
     std::size_t lines = 0;
     for (std::string line; std::getline(std::cin, line); ++lines)

@@ -63,10 +63,8 @@ int main() {
         std::cerr << describe(fault) << '\n';
         is_stopping = has_failed = true;
     };
-    taskwire::loop_client client{options,
-                                 {.on_error = stop_on_error,
-                                  .publisher = {.on_loss = taskwire::on_loss::publish_again},
-                                  .on_throw = taskwire::on_throw::requeue}};
+    taskwire::loop_client client{
+        options, {.on_error = stop_on_error, .on_throw = taskwire::on_throw::requeue}};
     client.request(taskwire::spec::queue::declare{.queue = "events"});
     serve(client, "orders");
     serve(client, "refunds");

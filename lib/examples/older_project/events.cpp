@@ -9,8 +9,7 @@
 #include <taskwire/loop_client.hpp>
 
 struct events {
-    explicit events(const char* url)
-        : client(url, {.publisher = {.on_loss = taskwire::on_loss::publish_again}}) {}
+    explicit events(const char* url) : client(url) {}
 
     std::atomic<int> unconfirmed_count = 0;
     taskwire::loop_client client;
