@@ -24,7 +24,7 @@ constexpr spec::basic::publish to_jobs{.routing_key = "jobs"};
 TEST_SUITE("contract") {
     TEST_CASE_TEMPLATE("unread failures fail one close", Producer, asio_producer,
                        blocking_producer) {
-        nacking_broker place;
+        const nacking_broker place;
         const captured_stderr output;
         Producer program{place.options};
         for (const auto* body : {"first", "second", "stored"})
