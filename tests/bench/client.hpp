@@ -71,7 +71,7 @@ class run {
     measure since_{};
 };
 
-inline constexpr spec::basic::publish method{.routing_key = "q"};
+inline constexpr spec::basic::publish method{.routing_key = "q", .mandatory = false};
 inline constexpr spec::basic::properties persistent{.delivery_mode = std::uint8_t{2}};
 
 [[noreturn]] void give_up(const char* what);

@@ -30,7 +30,7 @@ awaitable<void> publish_in_batches(channel to, run& all, std::size_t batch) {
             ++published;
         }
         more = published == batch;
-        co_await to.request(spec::queue::declare{.queue = "q", .passive = true});
+        co_await to.request(spec::queue::declare{.queue = "q", .passive = true, .durable = false});
         for (; published != 0; --published)
             all.done_one();
     }

@@ -115,7 +115,7 @@ class wire_end {
     std::size_t kept_ = 0;
 };
 
-constexpr b::publish method{.routing_key = "q"};
+constexpr b::publish method{.routing_key = "q", .mandatory = false};
 constexpr b::properties persistent{.delivery_mode = std::uint8_t{2}};
 
 /// Messages in wire form, their channels in turn, and enough of them that a full write can begin at
@@ -180,7 +180,8 @@ void publish_unconfirmed(wire_end& with, const workload& what) {
         sent += now;
     }
     for (std::uint16_t i = 1; i <= what.channels; ++i)
-        with.ask(test::method(i, spec::queue::declare{.queue = "q", .passive = true}));
+        with.ask(
+            test::method(i, spec::queue::declare{.queue = "q", .passive = true, .durable = false}));
     measure_report("floor publish-unconfirmed", since, static_cast<double>(what.count), -1);
 }
 
@@ -263,8 +264,9 @@ void call(wire_end& caller, const workload& what) {
                     return;
                 const auto address = payload.substr(payload.find(direct));
                 const auto size = static_cast<unsigned char>(payload[payload.find(direct) - 1]);
-                reply = test::message(1, b::publish{.routing_key = address.substr(0, size)}, body,
-                                      {.correlation_id = "1"}, piece_max);
+                reply = test::message(
+                    1, b::publish{.routing_key = address.substr(0, size), .mandatory = false}, body,
+                    {.correlation_id = "1"}, piece_max);
             });
     };
     std::vector<double> times(what.count);

@@ -25,7 +25,7 @@ using asio::awaitable;
 
 namespace {
 
-constexpr spec::basic::publish to_queue{.routing_key = "q"};
+constexpr spec::basic::publish to_queue{.routing_key = "q", .mandatory = false};
 
 connect_options options_for(std::uint16_t port) {
     connect_options result;

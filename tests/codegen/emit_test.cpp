@@ -95,9 +95,9 @@ TEST_SUITE("emit") {
     static constexpr bool from_server = false;
     using replies = wire::method_list<declare_ok>;
 
-    std::string_view queue{};
+    text_view queue{};
     bool passive{};
-    bool durable{};
+    bool durable{true};
     bool exclusive{};
     bool auto_delete{};
     table_view arguments{};

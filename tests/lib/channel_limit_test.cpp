@@ -51,7 +51,7 @@ TEST_SUITE("channel") {
 TEST_SUITE("client") {
     TEST_CASE("the channel kept for requests makes room for a consumer, also after a loss") {
         recovering with{{}, {}, two_channels};
-        with.request(q::declare{.queue = "jobs"}, q::declare_ok{"jobs"});
+        with.request(q::declare{.queue = "jobs", .durable = false}, q::declare_ok{"jobs"});
         const auto accept_publisher = [&] {
             CHECK(with.far.open_channel() == 2);
             with.confirm_publisher(2);

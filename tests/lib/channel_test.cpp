@@ -57,7 +57,7 @@ TEST_SUITE("channel") {
     TEST_CASE("a refusal closes the channel: all that waits and follows learns why") {
         connected with;
         const auto channel = with.open_channel();
-        auto one = channel.request(q::declare{.queue = "jobs"}, use_future);
+        auto one = channel.request(q::declare{.queue = "jobs", .durable = false}, use_future);
         auto two = channel.request(q::purge{.queue = "jobs"}, use_future);
         with.far.expect<q::declare>();
         with.far.send(1, ch::close{406, "PRECONDITION_FAILED - inequivalent arg", 50, 10});
@@ -150,8 +150,9 @@ TEST_SUITE("channel") {
         connected with{{10, 8192, 0}};
         const auto channel = with.open_channel();
         const std::string long_name(256, 'q');
-        CHECK(failure_of(channel.request(q::declare{.queue = long_name}, use_future)).code() ==
-              errc::string_too_long);
+        CHECK(failure_of(
+                  channel.request(q::declare{.queue = long_name, .durable = false}, use_future))
+                  .code() == errc::string_too_long);
         CHECK(failure_of(channel.publish({.routing_key = long_name}, {}, "x", use_future)).code() ==
               errc::string_too_long);
         table large;
@@ -205,7 +206,7 @@ TEST_SUITE("channel") {
     TEST_CASE("on a closed channel a publish says why it closed, wherever it is called") {
         connected with;
         const auto channel = with.open_channel();
-        auto declaring = channel.request(q::declare{.queue = "jobs"}, use_future);
+        auto declaring = channel.request(q::declare{.queue = "jobs", .durable = false}, use_future);
         with.far.expect<q::declare>();
         with.far.send(1, ch::close{406, "PRECONDITION_FAILED - inequivalent arg", 50, 10});
         CHECK(failure_of(std::move(declaring)).code() == reply_code::precondition_failed);

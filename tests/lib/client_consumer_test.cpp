@@ -37,7 +37,8 @@ void lose_node(recovering& with, std::uint16_t channel) {
 TEST_SUITE("client") {
     TEST_CASE("an auto-delete queue whose consumer was cancelled while it opened") {
         recovering with;
-        with.request(q::declare{.queue = "jobs", .auto_delete = true}, q::declare_ok{"jobs"});
+        with.request(q::declare{.queue = "jobs", .durable = false, .auto_delete = true},
+                     q::declare_ok{"jobs"});
         asio::cancellation_signal signal;
         std::promise<std::error_code> ended;
         with.near.open_consumer(
@@ -68,7 +69,8 @@ TEST_SUITE("client") {
 
     TEST_CASE("a consumer that never began does not count, and the others do") {
         recovering with;
-        with.request(q::declare{.queue = "jobs", .auto_delete = true}, q::declare_ok{"jobs"});
+        with.request(q::declare{.queue = "jobs", .durable = false, .auto_delete = true},
+                     q::declare_ok{"jobs"});
         const auto from = with.consume("jobs", 2);
         auto opening = with.near.open_consumer("jobs", {}, use_future);
         with.far.open_channel();
@@ -313,7 +315,7 @@ TEST_SUITE("client") {
         };
         const auto one = get(1, true);
         const auto two = get(2, false);
-        auto asking = with.near.request(q::declare{.queue = "other"}, use_future);
+        auto asking = with.near.request(q::declare{.queue = "other", .durable = false}, use_future);
         const auto another = with.far.open_channel();
         CHECK(another != channel);
         with.far.expect<q::declare>();

@@ -60,8 +60,9 @@ void lose_with_the_queue_still_held(recovering& with) {
 TEST_SUITE("refusal") {
     TEST_CASE("an entry for which the broker closes the connection is told and not sent again") {
         recovering with{impatient()};
-        with.request(x::declare{.exchange = "any", .type = "x-random"}, x::declare_ok{});
-        with.request(q::declare{.queue = "jobs"}, q::declare_ok{"jobs"});
+        with.request(x::declare{.exchange = "any", .type = "x-random", .durable = false},
+                     x::declare_ok{});
+        with.request(q::declare{.queue = "jobs", .durable = false}, q::declare_ok{"jobs"});
         with.lose_and_reconnect();
         for (int loss = 0; loss < 2; ++loss) {
             with.far.open_channel();
@@ -213,7 +214,8 @@ TEST_SUITE("refusal") {
         options.seed = 1234567; // draws a first pause of 33 s
         recovering with{options};
         for (const char* name : {"one", "two", "three"})
-            with.request(x::declare{.exchange = name, .type = "x-gone"}, x::declare_ok{});
+            with.request(x::declare{.exchange = name, .type = "x-gone", .durable = false},
+                         x::declare_ok{});
         const auto from = with.consume("stream", 2);
         auto waiting = from.next(use_future);
         with.lose_and_reconnect();
@@ -235,8 +237,8 @@ TEST_SUITE("refusal") {
 
     TEST_CASE("a queue about which no host answers does not keep the others waiting") {
         recovering with{with_short_request_timeout(impatient())};
-        with.request(q::declare{.queue = "dead"}, q::declare_ok{"dead"});
-        with.request(q::declare{.queue = "jobs"}, q::declare_ok{"jobs"});
+        with.request(q::declare{.queue = "dead", .durable = false}, q::declare_ok{"dead"});
+        with.request(q::declare{.queue = "jobs", .durable = false}, q::declare_ok{"jobs"});
         with.lose_and_reconnect();
         with.far.open_channel();
         CHECK(with.far.expect<q::declare>()->queue == "dead");

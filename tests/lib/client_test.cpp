@@ -50,8 +50,8 @@ TEST_SUITE("client") {
 
     TEST_CASE("what the broker refuses to declare again is reported, and the rest restored") {
         recovering with;
-        with.request(q::declare{.queue = "one"}, q::declare_ok{"one"});
-        with.request(q::declare{.queue = "two"}, q::declare_ok{"two"});
+        with.request(q::declare{.queue = "one", .durable = false}, q::declare_ok{"one"});
+        with.request(q::declare{.queue = "two", .durable = false}, q::declare_ok{"two"});
         with.lose_and_reconnect();
         with.far.open_channel();
         with.far.expect<q::declare>();
@@ -70,8 +70,8 @@ TEST_SUITE("client") {
 
     TEST_CASE("after a refused declaration, the others still precede the consumers") {
         recovering program;
-        program.request(q::declare{.queue = "one"}, q::declare_ok{"one"});
-        program.request(q::declare{.queue = "two"}, q::declare_ok{"two"});
+        program.request(q::declare{.queue = "one", .durable = false}, q::declare_ok{"one"});
+        program.request(q::declare{.queue = "two", .durable = false}, q::declare_ok{"two"});
         const auto subscriber = program.consume("two", 2);
         program.lose_and_reconnect();
         program.far.open_channel();
@@ -89,7 +89,7 @@ TEST_SUITE("client") {
 
     TEST_CASE("what the broker refused to declare at first is not declared again") {
         recovering with;
-        auto asking = with.near.request(q::declare{.queue = "other"}, use_future);
+        auto asking = with.near.request(q::declare{.queue = "other", .durable = false}, use_future);
         with.far.open_channel();
         with.far.expect<q::declare>();
         with.far.send(1, ch::close{406, "PRECONDITION_FAILED - inequivalent arg", 50, 10});
@@ -121,7 +121,7 @@ TEST_SUITE("client") {
 
     TEST_CASE("a broker that does not answer while all is restored is left for another attempt") {
         recovering with{with_short_request_timeout()};
-        with.request(q::declare{.queue = "kept"}, q::declare_ok{"kept"});
+        with.request(q::declare{.queue = "kept", .durable = false}, q::declare_ok{"kept"});
         const auto from = with.consume("jobs", 2);
         auto waiting = from.next(use_future);
         for (const bool at_the_consumer : {false, true}) {

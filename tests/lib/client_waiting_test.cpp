@@ -68,8 +68,9 @@ TEST_SUITE("client") {
 
     TEST_CASE("a consumer whose queue vanishes during the replay starts after its redeclaration") {
         recovering fixture;
-        fixture.request(spec::queue::declare{.queue = "jobs", .auto_delete = true},
-                        spec::queue::declare_ok{"jobs"});
+        fixture.request(
+            spec::queue::declare{.queue = "jobs", .durable = false, .auto_delete = true},
+            spec::queue::declare_ok{"jobs"});
         const auto jobs = fixture.consume("jobs", 2);
         fixture.lose_and_reconnect();
         const auto accept_declaration = [&] {

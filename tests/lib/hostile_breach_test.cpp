@@ -101,7 +101,7 @@ std::vector<breach> broken_methods() {
          errc::unexpected_method},
         {"a message nobody got", message(1, b::get_ok{7, false, "", "q", 0}, "x"), 503,
          errc::unexpected_method},
-        {"a client's method", method(1, spec::queue::declare{.queue = "q"}), 503,
+        {"a client's method", method(1, spec::queue::declare{.queue = "q", .durable = false}), 503,
          errc::unexpected_method},
         {"a client's message", message(1, b::publish{}, "x"), 503, errc::unexpected_method},
         {"an unknown method", raw_method(1, {60, 999}, ""), 503, errc::unknown_method},

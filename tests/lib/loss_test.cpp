@@ -66,11 +66,11 @@ connect_options limited_options(std::uint16_t port, bool tls, std::chrono::milli
 awaitable<void> use_channel(connection on, std::shared_ptr<tally> in) {
     const auto channel = co_await on.open_channel();
     for (int i = 0; i < 3; ++i)
-        channel.request(q::declare{.queue = "q"}, counted{in});
+        channel.request(q::declare{.queue = "q", .durable = false}, counted{in});
     channel.request(b::get{.queue = "q"}, counted{in});
     channel.publish({.routing_key = "q"}, {}, "unconfirmed", counted{in});
     channel.close(counted{in});
-    channel.request(q::declare{.queue = "too late"}, counted{in});
+    channel.request(q::declare{.queue = "too late", .durable = false}, counted{in});
 }
 
 awaitable<void> publish(connection on, std::shared_ptr<tally> in, std::chrono::milliseconds limit) {

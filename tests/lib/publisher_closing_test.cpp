@@ -44,7 +44,8 @@ TEST_SUITE("publisher") {
         if (closed.valid())
             take(std::move(closed));
         // It asks for no other channel: the next one is the request's.
-        with.request(spec::queue::declare{.queue = "q"}, spec::queue::declare_ok{"q", 0, 0});
+        with.request(spec::queue::declare{.queue = "q", .durable = false},
+                     spec::queue::declare_ok{"q", 0, 0});
     }
 
     TEST_CASE("a publisher is drained, and closed, when its client abandons the last message") {

@@ -313,7 +313,7 @@ TEST_SUITE("publisher") {
         const auto done = std::make_shared<std::promise<std::error_code>>();
         asio::cancellation_signal stop;
         with.to.request(
-            spec::queue::declare{.queue = "q"},
+            spec::queue::declare{.queue = "q", .durable = false},
             asio::bind_cancellation_slot(stop.slot(), [done](std::error_code fault, const auto&) {
                 done->set_value(fault);
             }));

@@ -227,7 +227,7 @@ TEST_SUITE("tls") {
             CAPTURE(round);
             auto first = on.publish({.routing_key = "q"}, {}, body, use_future);
             with.far.renew_keys();
-            auto got = on.request(spec::queue::declare{.queue = "q"}, use_future);
+            auto got = on.request(spec::queue::declare{.queue = "q", .durable = false}, use_future);
             auto second = on.publish({.routing_key = "q"}, {}, body, use_future);
             CHECK((with.far.expect_message().body == body));
             with.far.expect<spec::queue::declare>();

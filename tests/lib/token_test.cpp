@@ -81,18 +81,19 @@ TEST_SUITE("token") {
             [](std::uint16_t port) -> awaitable<void> {
                 const auto on = co_await connect(port);
                 const auto channel = co_await on.open_channel();
-                const auto declared = co_await channel.request(q::declare{.queue = "q"});
+                const auto declared =
+                    co_await channel.request(q::declare{.queue = "q", .durable = false});
                 CHECK(declared->queue == "q");
                 taskwire::detail::asio_error fault;
                 co_await channel.close(asio::redirect_error(asio::use_awaitable, fault));
                 CHECK(!fault);
                 const auto [late, nothing] = co_await channel.request(
-                    q::declare{.queue = "q"}, as_tuple(asio::use_awaitable));
+                    q::declare{.queue = "q", .durable = false}, as_tuple(asio::use_awaitable));
                 CHECK(late == errc::channel_closed);
                 CHECK(nothing->queue.empty());
                 bool thrown = false;
                 try {
-                    co_await channel.request(q::declare{.queue = "q"});
+                    co_await channel.request(q::declare{.queue = "q", .durable = false});
                 } catch (const taskwire::error& what) {
                     thrown = true;
                     CHECK(what.code() == errc::channel_closed);
@@ -173,7 +174,7 @@ TEST_SUITE("token") {
             CHECK(near.get_executor() == mine);
             near.open_channel([&](std::error_code, channel other) {
                 on = std::move(other);
-                on.request(q::declare{.queue = "q"},
+                on.request(q::declare{.queue = "q", .durable = false},
                            [&](std::error_code, const reply<q::declare>& answer) {
                                declared = answer->queue == "q";
                                near.close([](std::error_code) {});
@@ -189,7 +190,8 @@ TEST_SUITE("token") {
         const auto near = take(
             connection::connect(asio::system_executor{}, options_for(broker.port()), use_future));
         const auto on = take(near.open_channel(use_future));
-        CHECK(take(on.request(q::declare{.queue = "q"}, use_future))->queue == "q");
+        CHECK(take(on.request(q::declare{.queue = "q", .durable = false}, use_future))->queue ==
+              "q");
         take(near.close(use_future));
     }
 
@@ -219,7 +221,8 @@ TEST_SUITE("token") {
                                          confirmed += what.confirmed() ? 1 : 0;
                                      });
                         if (n % 50 == i)
-                            take(own.request(q::declare{.queue = "q"}, use_future));
+                            take(own.request(q::declare{.queue = "q", .durable = false},
+                                             use_future));
                     }
                     take(copy.drain(use_future));
                     take(own.close(use_future));

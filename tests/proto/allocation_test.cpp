@@ -90,7 +90,9 @@ TEST_CASE("a publish that copies a large body allocates nothing once warm") {
     const std::string body(1'000'000, 'x');
     const auto publish_three = [&] {
         for (int i = 0; i < 3; ++i)
-            REQUIRE_FALSE(owner.machine.publish(one, {.routing_key = "jobs"}, {}, body).error);
+            REQUIRE_FALSE(
+                owner.machine.publish(one, {.routing_key = "jobs", .mandatory = false}, {}, body)
+                    .error);
         owner.drain();
     };
     for (int i = 0; i < 3; ++i)
@@ -107,7 +109,9 @@ TEST_CASE("what large bodies leave behind is bounded") {
     const std::string body(262'144, 'x');
     const auto publish_16_mib = [&] {
         for (int i = 0; i < 64; ++i)
-            REQUIRE_FALSE(owner.machine.publish(one, {.routing_key = "jobs"}, {}, body).error);
+            REQUIRE_FALSE(
+                owner.machine.publish(one, {.routing_key = "jobs", .mandatory = false}, {}, body)
+                    .error);
         owner.drain();
     };
     publish_16_mib();
@@ -132,15 +136,17 @@ TEST_CASE("a body for which there is no memory ends the connection, and nothing 
     const auto publish = [&] {
         const allocation_limit limit{most};
         if (!is_lent)
-            return owner.machine.publish(one, {.routing_key = "jobs"}, {}, body);
+            return owner.machine.publish(one, {.routing_key = "jobs", .mandatory = false}, {},
+                                         body);
         const proto::lent_body lent{owner.machine, body};
-        return owner.machine.publish(one, {.routing_key = "jobs"}, {}, lent);
+        return owner.machine.publish(one, {.routing_key = "jobs", .mandatory = false}, {}, lent);
     };
     CHECK_THROWS_AS(publish(), std::bad_alloc);
     CHECK(owner.machine.output().empty());
     CHECK(owner.machine.state() == proto::connection_state::closed);
-    CHECK(owner.machine.publish(one, {.routing_key = "jobs"}, {}, std::string_view{"x"}).error ==
-          errc::channel_closed);
+    CHECK(owner.machine
+              .publish(one, {.routing_key = "jobs", .mandatory = false}, {}, std::string_view{"x"})
+              .error == errc::channel_closed);
 }
 
 TEST_CASE("the end of a loan needs no memory") {
@@ -148,7 +154,8 @@ TEST_CASE("the end of a loan needs no memory") {
     owner.open();
     const std::string body(1'000'000, 'x');
     std::optional<proto::lent_body> lent{std::in_place, owner.machine, body};
-    REQUIRE_FALSE(owner.machine.publish(one, {.routing_key = "jobs"}, {}, *lent).error);
+    REQUIRE_FALSE(
+        owner.machine.publish(one, {.routing_key = "jobs", .mandatory = false}, {}, *lent).error);
     REQUIRE(owner.machine.output()[1].data() == body.data());
     {
         const allocation_limit limit{0};

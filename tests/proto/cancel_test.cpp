@@ -18,7 +18,7 @@ TEST_CASE("deliveries between cancel and cancel-ok can be acknowledged") {
 TEST_CASE("an acknowledgement does not overtake a cancel that waits its turn") {
     four()
         .client([](world& w) {
-            w.request(one, spec::queue::declare{.queue = "q", .passive = true});
+            w.request(one, spec::queue::declare{.queue = "q", .passive = true, .durable = false});
             CHECK_FALSE(w.send(one, ack{1}));
             w.request(one, spec::basic::cancel{"c"});
             w.request(one, spec::basic::cancel{"d"});

@@ -73,7 +73,7 @@ TEST_CASE("epochs go on where a former connection of the client ended") {
 TEST_CASE("a channel that the server closes: requests fail, close-ok is sent, the reason is told") {
     open_channel()
         .client([](world& w) {
-            w.request(one, spec::queue::declare{.queue = "q", .passive = true});
+            w.request(one, spec::queue::declare{.queue = "q", .passive = true, .durable = false});
             w.request(one, spec::basic::qos{0, 1, false});
         })
         .expect("1 queue.declare queue=q passive")
@@ -110,7 +110,7 @@ TEST_CASE("the server may close a channel instead of opening it") {
 TEST_CASE("what waits on a channel fails when its owner closes it") {
     open_channel()
         .client([](world& w) {
-            w.request(one, spec::queue::declare{.queue = "q"});
+            w.request(one, spec::queue::declare{.queue = "q", .durable = false});
             w.request(one, spec::basic::qos{0, 1, false});
             w.close_channel(one);
             w.close_channel(one);
@@ -221,12 +221,15 @@ TEST_CASE("flow is answered and obeyed") {
         .expect("1 channel.flow-ok")
         .event("flow 1.1 paused")
         .client([](world& w) {
-            CHECK(w.publish(one, {.routing_key = "q"}, "x").error == errc::flow_stopped);
+            CHECK(w.publish(one, {.routing_key = "q", .mandatory = false}, "x").error ==
+                  errc::flow_stopped);
         })
         .server(method(1, spec::channel::flow{true}))
         .expect("1 channel.flow-ok active")
         .event("flow 1.1 active")
-        .client([](world& w) { CHECK_FALSE(w.publish(one, {.routing_key = "q"}, "x").error); })
+        .client([](world& w) {
+            CHECK_FALSE(w.publish(one, {.routing_key = "q", .mandatory = false}, "x").error);
+        })
         .expect("1 basic.publish routing_key=q")
         .expect("1 header size=1")
         .expect("1 body x")

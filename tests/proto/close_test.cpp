@@ -193,9 +193,15 @@ TEST_CASE("bytes that are with the socket when the connection dies stay in place
               method(0, spec::connection::open_ok{}));
     w.open();
     w.drain();
-    REQUIRE_FALSE(w.machine.publish(one, {.routing_key = "q"}, {}, std::string(50'000, 'b')).error);
+    REQUIRE_FALSE(
+        w.machine
+            .publish(one, {.routing_key = "q", .mandatory = false}, {}, std::string(50'000, 'b'))
+            .error);
     const auto pieces = w.machine.output();
-    REQUIRE_FALSE(w.machine.publish(one, {.routing_key = "q"}, {}, std::string(50'000, 'c')).error);
+    REQUIRE_FALSE(
+        w.machine
+            .publish(one, {.routing_key = "q", .mandatory = false}, {}, std::string(50'000, 'c'))
+            .error);
     w.machine.on_lost(std::make_error_code(std::errc::connection_reset));
     while (w.machine.poll() != nullptr) {
     }

@@ -14,7 +14,7 @@ namespace {
 
 void publish(world& w, int count) {
     for (int i = 0; i < count; ++i)
-        REQUIRE_FALSE(w.publish(one, {.routing_key = "q"}, "").error);
+        REQUIRE_FALSE(w.publish(one, {.routing_key = "q", .mandatory = false}, "").error);
 }
 
 /// A channel in confirm mode with `count` publishes outstanding.
@@ -38,9 +38,9 @@ TEST_CASE("sequence numbers start at 1 with confirm.select and a second one does
         .handshake()
         .channel()
         .client([](world& w) {
-            CHECK(w.publish(one, {.routing_key = "q"}, "").sequence == 0);
+            CHECK(w.publish(one, {.routing_key = "q", .mandatory = false}, "").sequence == 0);
             w.request(one, spec::confirm::select{});
-            CHECK(w.publish(one, {.routing_key = "q"}, "").sequence == 1);
+            CHECK(w.publish(one, {.routing_key = "q", .mandatory = false}, "").sequence == 1);
         })
         .expect("1 basic.publish routing_key=q")
         .expect("1 header size=0")
@@ -51,14 +51,14 @@ TEST_CASE("sequence numbers start at 1 with confirm.select and a second one does
         .event("reply 1.1 #2 confirm.select-ok")
         .client([](world& w) {
             w.request(one, spec::confirm::select{});
-            CHECK(w.publish(one, {.routing_key = "q"}, "").sequence == 2);
+            CHECK(w.publish(one, {.routing_key = "q", .mandatory = false}, "").sequence == 2);
         })
         .expect("1 confirm.select")
         .expect("1 basic.publish routing_key=q")
         .expect("1 header size=0")
         .server(method(1, spec::confirm::select_ok{}))
         .event("reply 1.1 #3 confirm.select-ok")
-        .client([](world& w) { CHECK(w.publish(one, {}, "").sequence == 3); })
+        .client([](world& w) { CHECK(w.publish(one, {.mandatory = false}, "").sequence == 3); })
         .expect("1 basic.publish")
         .expect("1 header size=0")
         .check(outstanding(3))
@@ -72,7 +72,7 @@ TEST_CASE("a confirm.select that waits its turn does not count publishes before 
         .client([](world& w) {
             w.request(one, spec::basic::qos{});
             w.request(one, spec::confirm::select{});
-            CHECK(w.publish(one, {.routing_key = "q"}, "").sequence == 0);
+            CHECK(w.publish(one, {.routing_key = "q", .mandatory = false}, "").sequence == 0);
         })
         .expect("1 basic.qos")
         .expect("1 basic.publish routing_key=q")
@@ -80,7 +80,7 @@ TEST_CASE("a confirm.select that waits its turn does not count publishes before 
         .server(method(1, spec::basic::qos_ok{}))
         .expect("1 confirm.select")
         .event("reply 1.1 #2 basic.qos-ok")
-        .client([](world& w) { CHECK(w.publish(one, {}, "").sequence == 1); })
+        .client([](world& w) { CHECK(w.publish(one, {.mandatory = false}, "").sequence == 1); })
         .expect("1 basic.publish")
         .expect("1 header size=0")
         .replay();
@@ -134,7 +134,7 @@ TEST_CASE("confirms of unknown or settled tags report nothing and break nothing"
         .server(method(1, ack{~std::uint64_t{0}, true}))
         .event("settled 1.1 2-2")
         .server(method(1, ack{2, true}))
-        .client([](world& w) { CHECK(w.publish(one, {}, "").sequence == 3); })
+        .client([](world& w) { CHECK(w.publish(one, {.mandatory = false}, "").sequence == 3); })
         .expect("1 basic.publish")
         .expect("1 header size=0")
         .replay();

@@ -64,7 +64,9 @@ TEST_CASE("messages of two channels may interleave frame by frame") {
 TEST_CASE("other channels and channel 0 may speak between the frames of a message") {
     open_channel(4096)
         .channel(2, 2, 2)
-        .client([](world& w) { w.request({2, 2}, spec::queue::declare{.queue = "x"}); })
+        .client([](world& w) {
+            w.request({2, 2}, spec::queue::declare{.queue = "x", .durable = false});
+        })
         .expect("2 queue.declare queue=x")
         .server(method(1, to_a) + heartbeat() + header(1, 4, {.app_id = "app"}) +
                 method(2, spec::queue::declare_ok{"x", 1, 2}) + body(1, "ab") +

@@ -128,7 +128,9 @@ TEST_CASE("any other frame of the channel follows the delayed acknowledgements")
         command([](world& w) { w.machine.cancel_no_wait(one, "c"); }).expect("1 basic.cancel...");
     }
     SUBCASE("a message") {
-        command([](world& w) { CHECK(!w.machine.publish(one, {}, {}, std::string_view{}).error); });
+        command([](world& w) {
+            CHECK(!w.machine.publish(one, {.mandatory = false}, {}, std::string_view{}).error);
+        });
         talk.expect("1 basic.publish...").expect("1 header...");
     }
     SUBCASE("the channel's close") {

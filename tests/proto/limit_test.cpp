@@ -124,7 +124,9 @@ TEST_CASE("answers that leave on a connection that is never idle do not count fo
     stalled peer;
     for (int i = 0; i < 1000; ++i) {
         peer.ask(flow, 1);
-        REQUIRE_FALSE(peer.w.publish({1, 1}, {.routing_key = "q"}, std::string(100, 'x')).error);
+        REQUIRE_FALSE(
+            peer.w.publish({1, 1}, {.routing_key = "q", .mandatory = false}, std::string(100, 'x'))
+                .error);
         std::size_t size = 0;
         for (const auto piece : peer.w.machine.output())
             size += piece.size();

@@ -254,12 +254,12 @@ TEST_CASE("publishes that may reach the queue hold a later settlement back") {
         channel.count_settlement();
         return channel.pending.may_be_held_back();
     };
-    CHECK_FALSE(holds_back({.routing_key = "q"}, 31, 0));
-    CHECK(holds_back({.routing_key = "q"}, 32, 0));
-    CHECK(holds_back({.exchange = "links"}, 32, 0));
-    CHECK_FALSE(holds_back({.routing_key = "replies"}, 100, 0));
-    CHECK(holds_back({.routing_key = "q"}, 32, 1));
-    CHECK_FALSE(holds_back({.routing_key = "q"}, 100, 2));
+    CHECK_FALSE(holds_back({.routing_key = "q", .mandatory = false}, 31, 0));
+    CHECK(holds_back({.routing_key = "q", .mandatory = false}, 32, 0));
+    CHECK(holds_back({.exchange = "links", .mandatory = false}, 32, 0));
+    CHECK_FALSE(holds_back({.routing_key = "replies", .mandatory = false}, 100, 0));
+    CHECK(holds_back({.routing_key = "q", .mandatory = false}, 32, 1));
+    CHECK_FALSE(holds_back({.routing_key = "q", .mandatory = false}, 100, 2));
 }
 
 TEST_CASE("the settlements of a transaction count from its commit") {

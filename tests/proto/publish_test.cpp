@@ -41,7 +41,7 @@ enum class given { copied, moved, lent };
 std::string written(std::uint32_t frame_max, const std::string& body, given how) {
     world w{{}};
     open_one(w, frame_max);
-    const spec::basic::publish to{.routing_key = "q"};
+    const spec::basic::publish to{.routing_key = "q", .mandatory = false};
     std::string mine{body};
     std::string bytes;
     proto::publish_result result;
@@ -108,7 +108,7 @@ TEST_CASE("a write that takes its time shows nothing of a lent body") {
     open_one(w, 131072);
     std::string mine(20'000, 'x');
     const proto::lent_body lent{w.machine, mine};
-    REQUIRE_FALSE(w.machine.publish(one, {.routing_key = "q"}, {}, lent).error);
+    REQUIRE_FALSE(w.machine.publish(one, {.routing_key = "q", .mandatory = false}, {}, lent).error);
     REQUIRE(w.machine.output().size() == 3);
     CHECK(w.machine.output()[1].data() == mine.data());
     const auto lasting = w.machine.lasting_output();
@@ -126,7 +126,9 @@ TEST_CASE("without a limit of the server's a body still goes out in frames") {
               method(0, spec::connection::open_ok{}));
     w.open();
     w.drain();
-    REQUIRE_FALSE(w.machine.publish(one, {.routing_key = "q"}, {}, std::string{body}).error);
+    REQUIRE_FALSE(
+        w.machine.publish(one, {.routing_key = "q", .mandatory = false}, {}, std::string{body})
+            .error);
     CHECK((output_of(w) == expected(std::size_t{128} * 1024, body)));
 }
 
@@ -137,7 +139,7 @@ TEST_CASE("method, header and body leave together, whatever else is written") {
             w.publish(one, {.exchange = "e", .routing_key = "k", .mandatory = true},
                       std::string(5000, 'x'), {.delivery_mode = std::uint8_t{2}});
             w.request({2, 2}, spec::basic::qos{});
-            w.publish({2, 2}, {.routing_key = "q"}, "");
+            w.publish({2, 2}, {.routing_key = "q", .mandatory = false}, "");
         })
         .expect("1 basic.publish exchange=e routing_key=k mandatory")
         .expect("1 header size=5000 delivery_mode=2")
@@ -152,9 +154,10 @@ TEST_CASE("method, header and body leave together, whatever else is written") {
 TEST_CASE("what cannot be published is refused and leaves no trace") {
     open_channel(4096)
         .client([](world& w) {
-            CHECK(w.publish(one, {.routing_key = std::string(256, 'k')}, "x").error ==
-                  errc::string_too_long);
-            CHECK(w.publish(one, {.exchange = "a\rb"}, "x").error == errc::name_refused);
+            CHECK(w.publish(one, {.routing_key = std::string(256, 'k'), .mandatory = false}, "x")
+                      .error == errc::string_too_long);
+            CHECK(w.publish(one, {.exchange = "a\rb", .mandatory = false}, "x").error ==
+                  errc::name_refused);
             const std::string longer(256, 'x');
             CHECK(w.publish(one, {}, "x", {.reply_to = longer}).error == errc::string_too_long);
             CHECK(w.publish({1, 2}, {}, "x").error == errc::channel_closed);
@@ -171,9 +174,11 @@ TEST_CASE("a header must fit one frame") {
     const table more{{"k", fits + "x"}};
     open_channel(4096)
         .client([&](world& w) {
-            CHECK_FALSE(w.publish(one, {.routing_key = "q"}, "", {.headers = most}).error);
-            CHECK(w.publish(one, {.routing_key = "q"}, "", {.headers = more}).error ==
-                  errc::header_exceeds_frame_max);
+            CHECK_FALSE(
+                w.publish(one, {.routing_key = "q", .mandatory = false}, "", {.headers = most})
+                    .error);
+            CHECK(w.publish(one, {.routing_key = "q", .mandatory = false}, "", {.headers = more})
+                      .error == errc::header_exceeds_frame_max);
         })
         .expect("1 basic.publish routing_key=q")
         .expect("1 header size=0 headers=...")
@@ -186,15 +191,17 @@ TEST_CASE("a refused publish takes no sequence number") {
         .handshake({2047, 4096, 60})
         .confirming()
         .client([&](world& w) {
-            CHECK(w.publish(one, {.routing_key = "q"}, "").sequence == 1);
-            const auto refused = w.publish(one, {.routing_key = "q"}, "", {.headers = large});
+            CHECK(w.publish(one, {.routing_key = "q", .mandatory = false}, "").sequence == 1);
+            const auto refused =
+                w.publish(one, {.routing_key = "q", .mandatory = false}, "", {.headers = large});
             CHECK(refused.error == errc::header_exceeds_frame_max);
             CHECK(refused.sequence == 0);
             const std::string longer(256, 'x');
-            CHECK(w.publish(one, {.routing_key = longer}, "").error == errc::string_too_long);
+            CHECK(w.publish(one, {.routing_key = longer, .mandatory = false}, "").error ==
+                  errc::string_too_long);
             CHECK(w.publish(one, {}, "", {.reply_to = longer}).error == errc::string_too_long);
             CHECK(w.machine.unconfirmed_count(one) == 1);
-            CHECK(w.publish(one, {.routing_key = "q"}, "").sequence == 2);
+            CHECK(w.publish(one, {.routing_key = "q", .mandatory = false}, "").sequence == 2);
         })
         .expect("1 basic.publish routing_key=q")
         .expect("1 header size=0")

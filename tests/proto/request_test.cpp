@@ -37,8 +37,8 @@ TEST_CASE("channels do not wait for each other") {
     open_channel()
         .channel(2, 2, 2)
         .client([](world& w) {
-            w.request(one, spec::queue::declare{.queue = "a"});
-            w.request({2, 2}, spec::queue::declare{.queue = "b"});
+            w.request(one, spec::queue::declare{.queue = "a", .durable = false});
+            w.request({2, 2}, spec::queue::declare{.queue = "b", .durable = false});
         })
         .expect("1 queue.declare queue=a")
         .expect("2 queue.declare queue=b")
@@ -52,7 +52,9 @@ TEST_CASE("channels do not wait for each other") {
 TEST_CASE("requests may be made while the channel opens") {
     script{}
         .handshake()
-        .client([](world& w) { w.request(w.open(), spec::queue::declare{.queue = "a"}); })
+        .client([](world& w) {
+            w.request(w.open(), spec::queue::declare{.queue = "a", .durable = false});
+        })
         .expect("1 channel.open")
         .server(method(1, spec::channel::open_ok{}))
         .expect("1 queue.declare queue=a")
@@ -62,7 +64,8 @@ TEST_CASE("requests may be made while the channel opens") {
 
 TEST_CASE("a reply of the wrong method closes the connection with 503") {
     open_channel()
-        .client([](world& w) { w.request(one, spec::queue::declare{.queue = "a"}); })
+        .client(
+            [](world& w) { w.request(one, spec::queue::declare{.queue = "a", .durable = false}); })
         .expect("1 queue.declare queue=a")
         .server(method(1, spec::basic::qos_ok{}))
         .expect("0 connection.close reply_code=503 reply_text=COMMAND_INVALID - basic.qos-ok "
@@ -78,7 +81,8 @@ TEST_CASE("a reply of the wrong method closes the connection with 503") {
 
 TEST_CASE("a reply whose arguments cannot be decoded closes the connection with 502") {
     open_channel()
-        .client([](world& w) { w.request(one, spec::queue::declare{.queue = "a"}); })
+        .client(
+            [](world& w) { w.request(one, spec::queue::declare{.queue = "a", .durable = false}); })
         .expect("1 queue.declare queue=a")
         .server(raw_method(1, {50, 11}, "short"))
         .expect("0 connection.close reply_code=502 reply_text=SYNTAX_ERROR - arguments of "
@@ -94,7 +98,7 @@ TEST_CASE("a reply that nobody asked for, also to a request that waits its turn"
             .client([queued](world& w) {
                 w.request(one, spec::basic::qos{});
                 if (queued)
-                    w.request(one, spec::queue::declare{.queue = "a"});
+                    w.request(one, spec::queue::declare{.queue = "a", .durable = false});
             })
             .expect("1 basic.qos")
             .server(method(1, spec::queue::declare_ok{"a", 0, 0}))
@@ -163,12 +167,13 @@ TEST_CASE("an answered request's timer does not strike the next one") {
 TEST_CASE("what cannot be sent fails and nothing is written") {
     open_channel()
         .client([](world& w) {
-            w.request(one, spec::queue::declare{.queue = "a\nb"});
-            w.request(one, spec::queue::declare{.queue = std::string(256, 'q')});
+            w.request(one, spec::queue::declare{.queue = "a\nb", .durable = false});
+            w.request(one, spec::queue::declare{.queue = std::string(256, 'q'), .durable = false});
             const table large{{"x", std::string(131072, 'x')}};
-            w.request(one, spec::queue::declare{.queue = "q", .arguments = large});
-            w.request({7, 7}, spec::queue::declare{.queue = "q"});
-            w.request({1, 99}, spec::queue::declare{.queue = "q"});
+            w.request(one,
+                      spec::queue::declare{.queue = "q", .durable = false, .arguments = large});
+            w.request({7, 7}, spec::queue::declare{.queue = "q", .durable = false});
+            w.request({1, 99}, spec::queue::declare{.queue = "q", .durable = false});
         })
         .event("failed 1.1 #2 a name is empty or holds a character that is not allowed "
                "'queue of queue.declare has 3 bytes'")
@@ -210,11 +215,11 @@ TEST_CASE("a request must fit one frame") {
         .handshake({2047, 4096, 60})
         .channel()
         .client([&](world& w) {
-            w.request(one, spec::queue::declare{.queue = "q", .arguments = most});
+            w.request(one, spec::queue::declare{.queue = "q", .durable = false, .arguments = most});
         })
         .expect("1 queue.declare queue=q arguments=...")
         .client([&](world& w) {
-            w.request(one, spec::queue::declare{.queue = "q", .arguments = more});
+            w.request(one, spec::queue::declare{.queue = "q", .durable = false, .arguments = more});
         })
         .event("failed 1.1 #3 a method or its properties do not fit one frame "
                "'queue.declare takes 4089 bytes of 4088'")
@@ -265,7 +270,7 @@ TEST_CASE("an update-secret that is not answered takes the connection along") {
 TEST_CASE("methods of the connection go to channel 0, all others to a channel that was opened") {
     open_channel()
         .client([](world& w) {
-            w.request(root, spec::queue::declare{.queue = "q"});
+            w.request(root, spec::queue::declare{.queue = "q", .durable = false});
             w.request(one, spec::connection::update_secret{"s", "r"});
         })
         .event("failed 0.0 #2 the channel is closed")

@@ -25,7 +25,7 @@ TEST_CASE("a return finds its publish by a header of ours, then comes the confir
         .handshake()
         .confirming()
         .client([](world& w) {
-            CHECK(w.publish(one, {.routing_key = "q"}, "a").sequence == 1);
+            CHECK(w.publish(one, {.routing_key = "q", .mandatory = false}, "a").sequence == 1);
             CHECK(w.publish(one, mandatory, "b").sequence == 2);
         })
         .expect("1 basic.publish routing_key=q")
@@ -68,7 +68,7 @@ TEST_CASE("our header stands before the user's, and replaces one that a former p
         .client([&](world& w) {
             w.publish(one, mandatory, "", {.headers = others, .priority = std::uint8_t{3}});
             w.publish(one, mandatory, "", {.headers = users});
-            w.publish(one, {.routing_key = "q"}, "", {.headers = users});
+            w.publish(one, {.routing_key = "q", .mandatory = false}, "", {.headers = users});
         })
         .expect("1 basic.publish routing_key=nowhere mandatory")
         .expect("1 header size=0 headers={taskwire-sequence=l:1 a=I:1} priority=3")
@@ -87,7 +87,8 @@ TEST_CASE("a header that fits without ours but not with it is refused") {
         .client([&](world& w) {
             CHECK(w.publish(one, mandatory, "", {.headers = most}).error ==
                   errc::header_exceeds_frame_max);
-            CHECK(w.publish(one, {.routing_key = "q"}, "", {.headers = most}).sequence == 1);
+            CHECK(w.publish(one, {.routing_key = "q", .mandatory = false}, "", {.headers = most})
+                      .sequence == 1);
         })
         .expect("1 basic.publish routing_key=q")
         .expect("1 header size=0 headers=...")

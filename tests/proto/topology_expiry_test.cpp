@@ -19,7 +19,8 @@ struct session_gateway {
     }
     void add_session(const std::string& queue, bool is_exclusive = false) {
         const table expiry{{"x-expires", 1min}};
-        note(spec::queue::declare{.queue = queue, .exclusive = is_exclusive, .arguments = expiry});
+        note(spec::queue::declare{
+            .queue = queue, .durable = false, .exclusive = is_exclusive, .arguments = expiry});
         note(spec::queue::bind{.queue = queue.empty() ? "amq.gen-1" : queue, .exchange = "events"});
     }
     /// Returns how many requests restore the topology after a loss.
@@ -40,7 +41,7 @@ struct session_gateway {
 };
 
 TEST_CASE_FIXTURE(session_gateway, "an unused queue is forgotten with its bindings") {
-    note(spec::queue::declare{.queue = "lasting"});
+    note(spec::queue::declare{.queue = "lasting", .durable = false});
     add_session("session");
     now += 59s;
     CHECK(recover() == 3);
@@ -57,7 +58,7 @@ TEST_CASE_FIXTURE(session_gateway, "each use keeps a queue for its expiry time")
         add_session("session");
     }
     SUBCASE("a passive declaration") {
-        note(spec::queue::declare{.queue = "session", .passive = true});
+        note(spec::queue::declare{.queue = "session", .passive = true, .durable = false});
     }
     SUBCASE("a get") {
         note(get);
@@ -103,7 +104,7 @@ TEST_CASE_FIXTURE(session_gateway, "a queue is restored at any age") {
     }
     SUBCASE("if it was declared again without an expiry") {
         add_session("session");
-        note(spec::queue::declare{.queue = "session"});
+        note(spec::queue::declare{.queue = "session", .durable = false});
     }
     for (int loss = 0; loss < 2; ++loss) {
         now += 1h;
@@ -126,7 +127,7 @@ TEST_CASE_FIXTURE(session_gateway, "an outage does not age a queue") {
 TEST_CASE_FIXTURE(session_gateway, "a deleted queue leaves no expiry behind") {
     add_session("session");
     note(spec::queue::delete_{.queue = "session"});
-    note(spec::queue::declare{.queue = "session"});
+    note(spec::queue::declare{.queue = "session", .durable = false});
     now += 1h;
     CHECK(recover() == 1);
 }

@@ -79,7 +79,7 @@ lines texts_of(const std::vector<topology::failure>& failures) {
 
 TEST_CASE("what is refused for a while is put off with its bindings, and then tried again") {
     refusing_topology d;
-    d.note(q::declare{.queue = "mine", .exclusive = true});
+    d.note(q::declare{.queue = "mine", .durable = false, .exclusive = true});
     d.note(q::declare{.queue = "jobs", .durable = true});
     d.note(q::bind{"mine", "in", "1", {}});
     d.note(q::bind{"jobs", "in", "2", {}});
@@ -121,7 +121,7 @@ TEST_CASE("in the end what is still refused fails") {
 
 TEST_CASE("a queue that is exclusive to somebody else is not waited for") {
     refusing_topology d;
-    d.note(q::declare{.queue = "jobs"});
+    d.note(q::declare{.queue = "jobs", .durable = false});
     d.replay({{"queue.declare queue=jobs", locked}});
     CHECK(d.record.is_complete());
     CHECK(d.record.replay().failures.size() == 1);
@@ -129,8 +129,8 @@ TEST_CASE("a queue that is exclusive to somebody else is not waited for") {
 
 TEST_CASE("what was put off and is deleted meanwhile, or with a new connection, is not retried") {
     refusing_topology d;
-    d.note(q::declare{.queue = "mine", .exclusive = true});
-    d.note(q::declare{.queue = "other", .exclusive = true});
+    d.note(q::declare{.queue = "mine", .durable = false, .exclusive = true});
+    d.note(q::declare{.queue = "other", .durable = false, .exclusive = true});
     const refusals refused{{"queue.declare queue=mine exclusive", locked},
                            {"queue.declare queue=other exclusive", locked}};
     d.replay(refused);
@@ -142,8 +142,8 @@ TEST_CASE("what was put off and is deleted meanwhile, or with a new connection, 
 
 TEST_CASE("an entry that ends the connection is set aside, and told in each replay") {
     refusing_topology d;
-    d.note(x::declare{.exchange = "any", .type = "x-random"});
-    d.note(q::declare{.queue = "jobs"});
+    d.note(x::declare{.exchange = "any", .type = "x-random", .durable = false});
+    d.note(q::declare{.queue = "jobs", .durable = false});
     d.record.begin_replay();
     REQUIRE(d.record.next_step());
     d.record.step_was_fatal(unknown_type);
@@ -153,7 +153,8 @@ TEST_CASE("an entry that ends the connection is set aside, and told in each repl
         CHECK(texts_of(failures) == lines{"exchange.declare exchange=any type=x-random"});
         CHECK(failures.at(0).why.text == unknown_type.text);
     }
-    d.note(x::declare{.exchange = "any", .type = "x-random"}); // the broker takes it again
+    d.note(x::declare{
+        .exchange = "any", .type = "x-random", .durable = false}); // the broker takes it again
     CHECK(d.replay().size() == 2);
     CHECK(d.record.replay().failures.empty());
 }
@@ -171,7 +172,7 @@ TEST_CASE("a binding that ends the connection is set aside until it is bound ane
 
 TEST_CASE("with a server-named queue that ends the connection its bindings are set aside") {
     refusing_topology d;
-    d.note(q::declare{.auto_delete = true});
+    d.note(q::declare{.durable = false, .auto_delete = true});
     d.note(q::bind{"amq.gen-1", "in", "1", {}});
     d.record.begin_replay();
     REQUIRE(d.record.next_step());
@@ -188,12 +189,12 @@ TEST_CASE("a binding waits for an exchange that another program declares") {
         binding = "queue.bind queue=jobs exchange=late";
     }
     SUBCASE("from an exchange") {
-        d.note(x::declare{.exchange = "ours", .type = "fanout"});
+        d.note(x::declare{.exchange = "ours", .type = "fanout", .durable = false});
         d.note(x::bind{"ours", "late", "", {}});
         binding = "exchange.bind destination=ours source=late";
     }
     SUBCASE("to an exchange") {
-        d.note(x::declare{.exchange = "ours", .type = "fanout"});
+        d.note(x::declare{.exchange = "ours", .type = "fanout", .durable = false});
         d.note(x::bind{"late", "ours", "", {}});
         binding = "exchange.bind destination=late source=ours";
     }
@@ -250,7 +251,7 @@ TEST_CASE("bindings that have failed for a missing exchange are tried until they
 
 TEST_CASE("a rebind declares an exchange of our own again, and reports its refusal only once") {
     refusing_topology d;
-    d.note(x::declare{.exchange = "late", .type = "fanout"});
+    d.note(x::declare{.exchange = "late", .type = "fanout", .durable = false});
     d.note(q::bind{"jobs", "late", "", {}});
     const auto all = d.replay();
     const refusals refused{{all[0], {reply_code::access_refused, "no", true, x::declare::id}},
@@ -264,7 +265,7 @@ TEST_CASE("a rebind declares an exchange of our own again, and reports its refus
 
 TEST_CASE("a binding does not await an exchange that is set aside") {
     refusing_topology d;
-    d.note(x::declare{.exchange = "late", .type = "x-random"});
+    d.note(x::declare{.exchange = "late", .type = "x-random", .durable = false});
     d.note(q::bind{"jobs", "late", "", {}});
     d.record.begin_replay();
     REQUIRE(d.record.next_step());
@@ -276,7 +277,7 @@ TEST_CASE("a binding does not await an exchange that is set aside") {
 
 TEST_CASE("a binding does not wait for an exchange of our own that was refused, nor for a queue") {
     refusing_topology d;
-    d.note(x::declare{.exchange = "late", .type = "fanout"});
+    d.note(x::declare{.exchange = "late", .type = "fanout", .durable = false});
     d.note(q::bind{"jobs", "late", "", {}});
     d.note(q::bind{"gone", "in", "", {}});
     const close_reason other_type{reply_code::precondition_failed, "inequivalent arg 'type'", true,
@@ -292,7 +293,7 @@ TEST_CASE("a binding does not wait for an exchange of our own that was refused, 
 
 TEST_CASE("a binding whose exchange is put off waits with it") {
     refusing_topology d;
-    d.note(x::declare{.exchange = "late", .type = "fanout"});
+    d.note(x::declare{.exchange = "late", .type = "fanout", .durable = false});
     d.note(q::bind{"jobs", "late", "", {}});
     const close_reason silence{errc::request_timed_out, "no reply", false, x::declare::id};
     const auto sent = d.replay({{"exchange.declare exchange=late type=fanout", silence},
@@ -304,7 +305,7 @@ TEST_CASE("a binding whose exchange is put off waits with it") {
 
 TEST_CASE("an entry whose queue is only away is not set aside when the connection ends with it") {
     refusing_topology d;
-    d.note(q::declare{.queue = "jobs"});
+    d.note(q::declare{.queue = "jobs", .durable = false});
     d.record.begin_replay();
     REQUIRE(d.record.next_step());
     CHECK_FALSE(d.record.step_was_fatal({reply_code::internal_error,
@@ -333,10 +334,10 @@ void refuse_after(topology& record, int success_count, const close_reason& reaso
 
 TEST_CASE("exchanges that vanish during a replay are declared again, with their bindings") {
     refusing_topology d;
-    d.note(x::declare{.exchange = "outer", .auto_delete = true});
-    d.note(x::declare{.exchange = "inner", .auto_delete = true});
+    d.note(x::declare{.exchange = "outer", .durable = false, .auto_delete = true});
+    d.note(x::declare{.exchange = "inner", .durable = false, .auto_delete = true});
     d.note(x::bind{.destination = "inner", .source = "outer"});
-    d.note(q::declare{.exclusive = true});
+    d.note(q::declare{.durable = false, .exclusive = true});
     d.note(q::bind{.queue = "amq.gen-1", .exchange = "inner"});
     const auto all = d.replay(); // ends with the exchange.bind again, when "inner" is pinned
     d.record.begin_replay(/*is_last=*/true);
@@ -353,8 +354,8 @@ TEST_CASE("exchanges that vanish during a replay are declared again, with their 
 
 TEST_CASE("an exchange that vanishes while its queue is locked is declared again by the retry") {
     refusing_topology d;
-    d.note(x::declare{.exchange = "news", .auto_delete = true});
-    d.note(q::declare{.queue = "mine", .exclusive = true});
+    d.note(x::declare{.exchange = "news", .durable = false, .auto_delete = true});
+    d.note(q::declare{.queue = "mine", .durable = false, .exclusive = true});
     d.note(q::bind{.queue = "mine", .exchange = "news"});
     const auto all = d.replay();
     d.replay({{all[1], locked}});
@@ -366,7 +367,7 @@ TEST_CASE("an exchange that vanishes while its queue is locked is declared again
 
 TEST_CASE("a queue that a binding or a consumer finds missing is declared again") {
     refusing_topology d;
-    d.note(q::declare{.queue = "mine", .auto_delete = true});
+    d.note(q::declare{.queue = "mine", .durable = false, .auto_delete = true});
     d.note(q::bind{"mine", "in", "1", {}});
     d.note(q::bind{"mine", "in", "2", {}});
     const auto all = d.replay();
@@ -384,9 +385,9 @@ TEST_CASE("a queue that a binding or a consumer finds missing is declared again"
 
 TEST_CASE("bindings to auto-delete entities are sent again, from the consumer upstream") {
     refusing_topology d;
-    d.note(x::declare{.exchange = "inner", .auto_delete = true});
+    d.note(x::declare{.exchange = "inner", .durable = false, .auto_delete = true});
     d.note(x::bind{.destination = "inner", .source = "outer"});
-    d.note(q::declare{.queue = "shared", .auto_delete = true});
+    d.note(q::declare{.queue = "shared", .durable = false, .auto_delete = true});
     d.note(q::bind{.queue = "shared", .exchange = "inner"});
     d.record.consumer_began("shared");
     const auto all = d.replay();
@@ -406,8 +407,9 @@ TEST_CASE("bindings to auto-delete entities are sent again, from the consumer up
 
 TEST_CASE("bindings to a queue that no old connection can delete are sent once") {
     for (const auto& queue :
-         {q::declare{.queue = "mine"}, q::declare{.auto_delete = true},
-          q::declare{.queue = "mine", .exclusive = true, .auto_delete = true}}) {
+         {q::declare{.queue = "mine", .durable = false},
+          q::declare{.durable = false, .auto_delete = true},
+          q::declare{.queue = "mine", .durable = false, .exclusive = true, .auto_delete = true}}) {
         refusing_topology d;
         const auto name = queue.queue.empty() ? d.reply.queue : std::string_view{queue.queue};
         d.note(queue);
@@ -421,7 +423,7 @@ TEST_CASE("bindings to a queue that no old connection can delete are sent once")
 
 TEST_CASE("a guard keeps an auto-delete exchange alive while its bindings are restored") {
     refusing_topology d;
-    d.note(x::declare{.exchange = "late", .type = "fanout", .auto_delete = true});
+    d.note(x::declare{.exchange = "late", .type = "fanout", .durable = false, .auto_delete = true});
     d.note(q::bind{"jobs", "late", "1", {}});
     const auto plain = d.replay();
     d.record.set_exchange_guards(true);
@@ -441,7 +443,8 @@ TEST_CASE("a guard keeps an auto-delete exchange alive while its bindings are re
         CHECK(d.replay() == plain);
     }
     SUBCASE("a plugin's exchange gets none") {
-        d.note(x::declare{.exchange = "late", .type = "x-random", .auto_delete = true});
+        d.note(x::declare{
+            .exchange = "late", .type = "x-random", .durable = false, .auto_delete = true});
         CHECK(d.replay().size() == 2);
     }
     CHECK(d.record.replay().restored == 2);
@@ -450,7 +453,7 @@ TEST_CASE("a guard keeps an auto-delete exchange alive while its bindings are re
 
 TEST_CASE("an exchange whose only binding was its guard is declared again") {
     refusing_topology d;
-    d.note(x::declare{.exchange = "late", .type = "fanout", .auto_delete = true});
+    d.note(x::declare{.exchange = "late", .type = "fanout", .durable = false, .auto_delete = true});
     d.note(q::bind{"jobs", "late", "1", {}});
     d.record.set_exchange_guards(true);
     const auto all = d.replay();
@@ -462,7 +465,7 @@ TEST_CASE("an exchange whose only binding was its guard is declared again") {
 TEST_CASE("a binding that was recorded before its exchange waits for the declaration") {
     refusing_topology d;
     d.note(q::bind{"jobs", "late", "1", {}});
-    d.note(x::declare{.exchange = "late"});
+    d.note(x::declare{.exchange = "late", .durable = false});
     const auto all = d.replay();
     d.record.begin_replay();
     refuse_after(d.record, 0, no_exchange);
@@ -471,7 +474,7 @@ TEST_CASE("a binding that was recorded before its exchange waits for the declara
 
 TEST_CASE("an entity that keeps vanishing, or cannot be declared, is given up") {
     refusing_topology d;
-    d.note(x::declare{.exchange = "late"});
+    d.note(x::declare{.exchange = "late", .durable = false});
     d.note(q::bind{"jobs", "late", "1", {}});
     const auto all = d.replay();
     CHECK(d.replay({{all[1], no_exchange}}).size() == 12);

@@ -60,8 +60,8 @@ struct diary {
 TEST_CASE("only a recorded queue is known to be no stream") {
     diary with;
     const table stream{{"x-queue-type", "stream"}};
-    with.note(q::declare{.queue = "events", .arguments = stream});
-    with.note(q::declare{.queue = "jobs"});
+    with.note(q::declare{.queue = "events", .durable = false, .arguments = stream});
+    with.note(q::declare{.queue = "jobs", .durable = false});
     CHECK(with.record.is_declared_as_non_stream("jobs"));
     CHECK(!with.record.is_declared_as_non_stream("events"));
     CHECK(!with.record.is_declared_as_non_stream("unknown"));
@@ -73,7 +73,7 @@ TEST_CASE("what was declared and bound is replayed in order, with all its argume
     d.note(x::declare{.exchange = "in", .type = "topic", .durable = true});
     d.note(q::declare{.queue = "jobs", .durable = true, .arguments = limit});
     d.note(q::bind{"jobs", "in", "a.*", {}});
-    d.note(x::declare{.exchange = "out", .type = "fanout", .internal = true});
+    d.note(x::declare{.exchange = "out", .type = "fanout", .durable = false, .internal = true});
     d.note(x::bind{"out", "in", "#", limit});
     CHECK(d.record.size() == 5);
     const lines expected = {
@@ -89,8 +89,9 @@ TEST_CASE("what was declared and bound is replayed in order, with all its argume
 
 TEST_CASE("nothing else is recorded") {
     diary d;
-    d.note(q::declare{.queue = "seen", .passive = true}); // names that nothing below deletes
-    d.note(x::declare{.exchange = "seen", .passive = true});
+    // Nothing below deletes these names.
+    d.note(q::declare{.queue = "seen", .passive = true});
+    d.note(x::declare{.exchange = "seen", .passive = true, .durable = false});
     d.note(q::purge{.queue = "jobs"});
     d.note(spec::basic::qos{.prefetch_count = 5});
     d.note(spec::basic::consume{.queue = "jobs"});
@@ -116,7 +117,7 @@ TEST_CASE("which requests are worth noting") {
 TEST_CASE("the same declaration again takes the former one's place") {
     diary d;
     d.note(q::declare{.queue = "a", .durable = true});
-    d.note(x::declare{.exchange = "in", .type = "direct"});
+    d.note(x::declare{.exchange = "in", .type = "direct", .durable = false});
     d.note(q::bind{"a", "in", "key", {}});
     d.note(q::declare{.queue = "a", .durable = true, .auto_delete = true});
     d.note(x::declare{.exchange = "in", .type = "direct", .durable = true});
@@ -151,7 +152,7 @@ TEST_CASE("bindings differ by kind, ends, key and arguments, not by the order of
 
 TEST_CASE("a deleted queue takes its bindings along, whoever declared it") {
     diary d;
-    d.note(q::declare{.queue = "a"});
+    d.note(q::declare{.queue = "a", .durable = false});
     d.note(q::bind{"a", "in", "1", {}});
     d.note(q::bind{"a", "in", "2", {}});
     d.note(q::bind{"foreign", "in", "1", {}});
@@ -163,9 +164,9 @@ TEST_CASE("a deleted queue takes its bindings along, whoever declared it") {
 
 TEST_CASE("a deleted exchange takes the bindings from it and to it along") {
     diary d;
-    d.note(x::declare{.exchange = "in", .type = "direct"});
-    d.note(x::declare{.exchange = "a", .type = "direct"});
-    d.note(q::declare{.queue = "in"}); // of the same name
+    d.note(x::declare{.exchange = "in", .type = "direct", .durable = false});
+    d.note(x::declare{.exchange = "a", .type = "direct", .durable = false});
+    d.note(q::declare{.queue = "in", .durable = false}); // of the same name
     d.note(x::bind{"in", "a", "", {}});
     d.note(x::bind{"a", "in", "", {}});
     d.note(x::bind{"in", "in", "", {}});
@@ -178,8 +179,8 @@ TEST_CASE("a deleted exchange takes the bindings from it and to it along") {
 
 TEST_CASE("an auto-delete queue goes with its last consumer") {
     diary d;
-    d.note(q::declare{.queue = "a", .auto_delete = true});
-    d.note(q::declare{.queue = "b"});
+    d.note(q::declare{.queue = "a", .durable = false, .auto_delete = true});
+    d.note(q::declare{.queue = "b", .durable = false});
     d.note(q::bind{"a", "in", "", {}});
     for (const auto* queue : {"a", "a", "b", "c"})
         d.record.consumer_began(queue);
@@ -195,17 +196,17 @@ TEST_CASE("an auto-delete queue goes with its last consumer") {
 
 TEST_CASE("an auto-delete queue that nobody consumed yet stays") {
     diary d;
-    d.note(q::declare{.queue = "a", .auto_delete = true});
+    d.note(q::declare{.queue = "a", .durable = false, .auto_delete = true});
     d.record.consumer_ended("a");
     CHECK(d.record.size() == 1);
 }
 
 TEST_CASE("a consumer of a deleted queue does not count for the next queue of that name") {
     diary d;
-    d.note(q::declare{.queue = "a", .auto_delete = true});
+    d.note(q::declare{.queue = "a", .durable = false, .auto_delete = true});
     d.record.consumer_began("a");
     d.note(q::delete_{.queue = "a"});
-    d.note(q::declare{.queue = "a", .auto_delete = true});
+    d.note(q::declare{.queue = "a", .durable = false, .auto_delete = true});
     d.record.consumer_began("a");
     d.record.consumer_ended("a"); // the first queue's consumer ends
     CHECK(d.record.size() == 1);
@@ -216,9 +217,10 @@ TEST_CASE("a consumer of a deleted queue does not count for the next queue of th
 TEST_CASE("an auto-delete exchange goes with the last binding from it, and so on") {
     diary d;
     for (const auto* name : {"a", "b", "c"})
-        d.note(x::declare{.exchange = name, .type = "fanout", .auto_delete = true});
-    d.note(x::declare{.exchange = "stays", .type = "fanout"});
-    d.note(q::declare{.queue = "jobs"});
+        d.note(
+            x::declare{.exchange = name, .type = "fanout", .durable = false, .auto_delete = true});
+    d.note(x::declare{.exchange = "stays", .type = "fanout", .durable = false});
+    d.note(q::declare{.queue = "jobs", .durable = false});
     d.note(x::bind{"b", "a", "", {}});
     d.note(x::bind{"c", "b", "", {}});
     d.note(q::bind{"jobs", "c", "", {}});
@@ -232,7 +234,7 @@ TEST_CASE("an auto-delete exchange goes with the last binding from it, and so on
 
 TEST_CASE("a binding to an auto-delete exchange does not keep it") {
     diary d;
-    d.note(x::declare{.exchange = "a", .type = "fanout", .auto_delete = true});
+    d.note(x::declare{.exchange = "a", .type = "fanout", .durable = false, .auto_delete = true});
     d.note(x::bind{"a", "in", "", {}});
     d.note(x::unbind{"a", "in", "", {}});
     CHECK(d.record.size() == 1); // it had no binding from it
@@ -245,7 +247,8 @@ TEST_CASE("a chain of auto-delete exchanges of any length falls without recursio
     for (int i = 0; i < length; ++i) {
         const auto name = std::to_string(i);
         const auto next = std::to_string(i + 1);
-        d.note(x::declare{.exchange = name, .type = "fanout", .auto_delete = true});
+        d.note(
+            x::declare{.exchange = name, .type = "fanout", .durable = false, .auto_delete = true});
         d.note(x::bind{next, name, "", {}});
     }
     d.note(x::delete_{.exchange = std::to_string(length)});
@@ -254,7 +257,8 @@ TEST_CASE("a chain of auto-delete exchanges of any length falls without recursio
 
 TEST_CASE("a server-named queue gets a new name, its bindings and keys follow") {
     diary d;
-    d.note_named_by_server(q::declare{.exclusive = true, .auto_delete = true}, "amq.gen-1");
+    d.note_named_by_server(q::declare{.durable = false, .exclusive = true, .auto_delete = true},
+                           "amq.gen-1");
     d.note(q::bind{"amq.gen-1", "in", "key", {}});
     d.note(q::bind{"amq.gen-1", "in", "amq.gen-1", {}});
     d.note(q::bind{"other", "in", "amq.gen-1", {}});
@@ -275,7 +279,7 @@ TEST_CASE("a server-named queue gets a new name, its bindings and keys follow") 
 
 TEST_CASE("a request gets the present name of a server-named queue, and fails during its replay") {
     diary d;
-    d.note_named_by_server({}, "amq.gen-1");
+    d.note_named_by_server({.durable = false}, "amq.gen-1");
     const auto request = encode_method(q::delete_{"amq.gen-1"});
     d.record.begin_replay();
     REQUIRE(d.record.next_step());
@@ -288,8 +292,8 @@ TEST_CASE("a request gets the present name of a server-named queue, and fails du
 
 TEST_CASE("a server-named queue that is declared again by its name keeps its nature") {
     diary d;
-    d.note_named_by_server({}, "amq.gen-1");
-    d.note(q::declare{.queue = "amq.gen-1"});
+    d.note_named_by_server({.durable = false}, "amq.gen-1");
+    d.note(q::declare{.queue = "amq.gen-1", .durable = false});
     CHECK(d.replay() == lines{"queue.declare"});
     CHECK(d.record.last_declared_queue(here).empty()); // its channel ended with the connection
 }
@@ -297,8 +301,8 @@ TEST_CASE("a server-named queue that is declared again by its name keeps its nat
 TEST_CASE("an empty queue name means the one last declared on the channel") {
     diary d;
     constexpr channel_id there{2, 8};
-    d.note(q::declare{.queue = "b"}, there);
-    d.note_named_by_server({}, "amq.gen-1");
+    d.note(q::declare{.queue = "b", .durable = false}, there);
+    d.note_named_by_server({.durable = false}, "amq.gen-1");
     d.note(q::bind{"", "in", "key", {}});
     d.note(q::bind{"", "in", "", {}}); // the queue's name is also the key
     d.note(q::bind{"", "in", "", {}}, there);
@@ -311,7 +315,7 @@ TEST_CASE("an empty queue name means the one last declared on the channel") {
                               "queue.bind queue=new-1 exchange=in routing_key=new-1",
                               "queue.bind queue=b exchange=in routing_key=b"});
 
-    d.note(q::declare{.queue = "new-1", .passive = true});
+    d.note(q::declare{.queue = "new-1", .passive = true, .durable = false});
     d.note(q::unbind{"", "in", "", {}});
     CHECK(d.record.size() == 4);
     d.note(q::delete_{.queue = ""});
@@ -321,7 +325,7 @@ TEST_CASE("an empty queue name means the one last declared on the channel") {
 
 TEST_CASE("a replay goes on behind what fails, reports it and keeps it") {
     diary d;
-    d.note(x::declare{.exchange = "in", .type = "fanout"});
+    d.note(x::declare{.exchange = "in", .type = "fanout", .durable = false});
     d.note(q::bind{"a", "in", "", {}});
     d.note(q::bind{"b", "in", "", {}});
     d.record.begin_replay();
@@ -346,7 +350,7 @@ TEST_CASE("a replay goes on behind what fails, reports it and keeps it") {
 
 TEST_CASE("without a server-named queue its bindings are not tried, but reported and kept") {
     diary d;
-    d.note_named_by_server({}, "amq.gen-1");
+    d.note_named_by_server({.durable = false}, "amq.gen-1");
     d.note(q::bind{"amq.gen-1", "in", "1", {}});
     d.note(q::bind{"amq.gen-1", "in", "2", {}});
     d.note(q::bind{"jobs", "in", "3", {}});
@@ -369,7 +373,7 @@ TEST_CASE("without a server-named queue its bindings are not tried, but reported
 
 TEST_CASE("a replay that is cut off begins anew") {
     diary d;
-    d.note_named_by_server({}, "amq.gen-1");
+    d.note_named_by_server({.durable = false}, "amq.gen-1");
     d.note(q::bind{"amq.gen-1", "in", "", {}});
     d.record.begin_replay();
     REQUIRE(d.record.next_step());
@@ -386,10 +390,10 @@ TEST_CASE("a replay that is cut off begins anew") {
 TEST_CASE("what changes during a replay is neither sent twice nor waited for") {
     diary d;
     for (const auto* name : {"a", "b", "c"})
-        d.note(q::declare{.queue = name});
+        d.note(q::declare{.queue = name, .durable = false});
     d.record.begin_replay();
     REQUIRE(d.record.next_step());
-    d.note(q::declare{.queue = "d"});
+    d.note(q::declare{.queue = "d", .durable = false});
     d.note(q::delete_{.queue = "a"});
     d.record.step_failed(missing);
     CHECK(d.record.replay().failures.empty()); // nothing depends on it
@@ -409,7 +413,7 @@ TEST_CASE("a hundred thousand entries stay cheap" * doctest::test_suite("exhaust
     diary d;
     constexpr int count = 100'000;
     const auto began = std::chrono::steady_clock::now();
-    d.note(x::declare{.exchange = "in", .type = "direct"});
+    d.note(x::declare{.exchange = "in", .type = "direct", .durable = false});
     for (int i = 0; i < count; ++i) {
         const auto name = std::to_string(i);
         d.note(q::bind{name, "in", name, {}});

@@ -156,7 +156,7 @@ void act(world& w, std::mt19937& random, std::vector<proto::channel_id>& channel
     const auto where = channels[random() % channels.size()];
     switch (random() % 10) {
     case 0:
-        w.request(where, spec::queue::declare{.queue = "q"});
+        w.request(where, spec::queue::declare{.queue = "q", .durable = false});
         break;
     case 1:
         w.request(where, spec::basic::qos{0, 1, false});

@@ -68,9 +68,10 @@ TEST_CASE("queue.declare in literal bytes") {
     const table arguments{{"x-queue-type", "quorum"}};
     check_vector(spec::queue::declare{.queue = "jobs", .durable = true, .arguments = arguments},
                  "\0\0\x04jobs\x02\0\0\0\x18\x0cx-queue-typeS\0\0\0\x06quorum"sv);
-    check_vector(spec::queue::declare{.queue = "", .passive = true, .exclusive = true},
-                 "\0\0\0\x05\0\0\0\0"sv);
-    check_vector(spec::queue::declare{.queue = "q", .auto_delete = true},
+    check_vector(
+        spec::queue::declare{.queue = "", .passive = true, .durable = false, .exclusive = true},
+        "\0\0\0\x05\0\0\0\0"sv);
+    check_vector(spec::queue::declare{.queue = "q", .durable = false, .auto_delete = true},
                  "\0\0\x01q\x08\0\0\0\0"sv);
 }
 
@@ -104,10 +105,12 @@ TEST_CASE("bits stand in the spec's order, the first one lowest") {
     check_vector(b::ack{7, true}, "\0\0\0\0\0\0\0\x07\x01"sv);
     check_vector(b::qos{0, 10, true}, "\0\0\0\0\0\x0a\x01"sv);
     check_vector(spec::queue::delete_{"q", false, true}, "\0\0\x01q\x02"sv);
-    check_vector(spec::exchange::declare{.exchange = "e", .type = "fanout", .internal = true},
-                 "\0\0\x01"
-                 "e\x06"
-                 "fanout\x08\0\0\0\0"sv);
+    check_vector(
+        spec::exchange::declare{
+            .exchange = "e", .type = "fanout", .durable = false, .internal = true},
+        "\0\0\x01"
+        "e\x06"
+        "fanout\x08\0\0\0\0"sv);
 }
 
 TEST_CASE("more methods in literal bytes") {
@@ -134,19 +137,22 @@ TEST_CASE("more methods in literal bytes") {
 TEST_CASE("names that a broker would refuse are refused before they are sent") {
     const auto fault = [](const auto& method) { return wire::measure(method).fault; };
     using spec::queue::declare;
-    CHECK(fault(declare{.queue = "a\rb"}) == errc::name_refused);
-    CHECK(fault(declare{.queue = "a\nb"}) == errc::name_refused);
-    CHECK(wire::measure(declare{.queue = "a\rb"}).culprit == "queue");
+    CHECK(fault(declare{.queue = "a\rb", .durable = false}) == errc::name_refused);
+    CHECK(fault(declare{.queue = "a\nb", .durable = false}) == errc::name_refused);
+    CHECK(wire::measure(declare{.queue = "a\rb", .durable = false}).culprit == "queue");
     const std::string longest(255, 'q');
     const auto longer = longest + "q";
-    CHECK(fault(declare{.queue = longest}) == errc{});
-    CHECK(fault(declare{.queue = longer}) == errc::string_too_long);
-    CHECK(fault(declare{.queue = ""}) == errc{});
-    CHECK(fault(declare{.queue = "\xc3\xa4\0 \t"sv}) == errc{});
-    CHECK(fault(spec::basic::publish{.routing_key = longest}) == errc{});
-    CHECK(fault(spec::basic::publish{.routing_key = longer}) == errc::string_too_long);
-    CHECK(wire::measure(spec::basic::publish{.routing_key = longer}).culprit == "routing_key");
-    CHECK(fault(spec::exchange::declare{.exchange = "", .type = "direct"}) == errc::name_refused);
+    CHECK(fault(declare{.queue = longest, .durable = false}) == errc{});
+    CHECK(fault(declare{.queue = longer, .durable = false}) == errc::string_too_long);
+    CHECK(fault(declare{.queue = "", .durable = false}) == errc{});
+    CHECK(fault(declare{.queue = "\xc3\xa4\0 \t"sv, .durable = false}) == errc{});
+    CHECK(fault(spec::basic::publish{.routing_key = longest, .mandatory = false}) == errc{});
+    CHECK(fault(spec::basic::publish{.routing_key = longer, .mandatory = false}) ==
+          errc::string_too_long);
+    CHECK(wire::measure(spec::basic::publish{.routing_key = longer, .mandatory = false}).culprit ==
+          "routing_key");
+    CHECK(fault(spec::exchange::declare{.exchange = "", .type = "direct", .durable = false}) ==
+          errc::name_refused);
     CHECK(fault(spec::exchange::delete_{""}) == errc::name_refused);
     CHECK(fault(spec::connection::open{""}) == errc::name_refused);
     CHECK(fault(spec::connection::start_ok{{}, "", "", "en_US"}) == errc::name_refused);

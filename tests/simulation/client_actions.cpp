@@ -78,7 +78,8 @@ void client::execute(const restoring::start_consumer& action, time_point now) {
     worker* const consumer = find_worker(action.id);
     check(consumer != nullptr, "a consumer that has ended is not started");
     if (action.awaits_queue)
-        request(action.channel, spec::queue::declare{.queue = consumer->queue(), .passive = true},
+        request(action.channel,
+                spec::queue::declare{.queue = consumer->queue(), .passive = true, .durable = false},
                 purpose::queue_check, 0, now);
     consumer->start(action.channel, now);
 }

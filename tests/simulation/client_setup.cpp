@@ -74,13 +74,15 @@ std::optional<proto::encoded_method> client::setup_step() const {
     case declare_silent:
         return encode_method(q::declare{.queue = silent_queue, .durable = true});
     case declare_extra:
-        return encode_method(spec::exchange::declare{.exchange = "extra", .type = "direct"});
+        return encode_method(
+            spec::exchange::declare{.exchange = "extra", .type = "direct", .durable = false});
     case declare_own:
-        return encode_method(q::declare{.exclusive = true});
+        return encode_method(q::declare{.durable = false, .exclusive = true});
     case bind_own:
         return encode_method(q::bind{own_queue(), "extra", own_queue(), {}});
     case declare_exclusive:
-        return encode_method(q::declare{.queue = exclusive_name_, .exclusive = true});
+        return encode_method(
+            q::declare{.queue = exclusive_name_, .durable = false, .exclusive = true});
     case bind_foreign:
         return encode_method(q::bind{"jobs", foreign_exchange, name_, {}});
     default:

@@ -179,17 +179,18 @@ std::deque<subscriber> draw_subscribers(broker& host) {
     dice& roll = host.roll;
     std::vector<spec::exchange::declare> exchanges;
     for (const std::string_view name : {"first", "second", "third"})
-        exchanges.push_back({.exchange = name, .type = "direct", .auto_delete = roll.chance(85)});
+        exchanges.push_back(
+            {.exchange = name, .type = "direct", .durable = false, .auto_delete = roll.chance(85)});
     exchanges.resize(roll.between(1, exchanges.size()));
     std::deque<subscriber> subscribers;
     for (auto number = roll.between(1, 3); number > 0; --number) {
         const auto name = "reader." + std::to_string(number);
         const std::array<spec::queue::declare, 5> queues{{
-            {.exclusive = true},
-            {.auto_delete = true},
-            {.queue = name, .exclusive = true},
-            {.queue = name, .auto_delete = true},
-            {.queue = "shared", .auto_delete = true},
+            {.durable = false, .exclusive = true},
+            {.durable = false, .auto_delete = true},
+            {.queue = name, .durable = false, .exclusive = true},
+            {.queue = name, .durable = false, .auto_delete = true},
+            {.queue = "shared", .durable = false, .auto_delete = true},
         }};
         subscribers.emplace_back(host, exchanges, queues[roll.below(queues.size())], name);
     }

@@ -155,7 +155,7 @@ void script::lose(world& w) {
     w.lose();
     REQUIRE(w.machine.deadline() == never);
     REQUIRE(w.open() == proto::channel_id{});
-    w.request({1, 1}, spec::queue::declare{});
+    w.request({1, 1}, spec::queue::declare{.durable = false});
     w.drain();
     REQUIRE(w.publish({1, 1}, {}, "late").error);
     REQUIRE(w.send({1, 1}, spec::basic::ack{1}) == errc::stale_delivery);

@@ -171,12 +171,12 @@ void random_user::open_consumer_of_client() {
 
 void random_user::declare() {
     if (const auto* on = pick(channels_))
-        on->request(spec::queue::declare{.queue = "jobs"}, done("declare"));
+        on->request(spec::queue::declare{.queue = "jobs", .durable = false}, done("declare"));
 }
 
 void random_user::declare_through_client() {
     if (const auto* on = pick(clients_))
-        on->request(spec::queue::declare{.queue = roll_.chance(50) ? "jobs" : ""},
+        on->request(spec::queue::declare{.queue = roll_.chance(50) ? "jobs" : "", .durable = false},
                     done("declare through client"));
 }
 

@@ -137,7 +137,7 @@ class program {
         } else if (choice < 86) {
             current.rpc.call({.routing_key = "jobs"}, {}, "m", within);
         } else if (choice < 90) {
-            current.client.request(spec::queue::declare{.queue = "jobs"}, within);
+            current.client.request(spec::queue::declare{.queue = "jobs", .durable = false}, within);
         } else if (choice < 94) {
             current.client.ack(
                 current.client.request(spec::basic::get{.queue = "jobs"}, within).message);

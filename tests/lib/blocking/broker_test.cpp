@@ -195,8 +195,10 @@ TEST_CASE_FIXTURE(with_queue, "bytes and properties that were built from tempora
     message_properties properties;
     properties.message_id = "order-" + std::to_string(1'234'567'890'123);
     properties.headers = table{{"customer", 7}};
+    properties.delivery_mode = delivery_mode::transient;
     const std::vector<std::uint8_t> bytes{0, 1, 255};
-    REQUIRE(publisher.publish({.routing_key = queue}, properties, bytes).confirmed());
+    REQUIRE(publisher.publish({.routing_key = queue, .mandatory = false}, properties, bytes)
+                .confirmed());
     const auto received = get();
     CHECK(message_properties{received.message} == properties);
     CHECK(std::ranges::equal(received.message.body_bytes(), bytes));

@@ -28,8 +28,8 @@ std::string stderr_with(const client_options& options) {
     request_and_answer(pair, basic::qos{.prefetch_count = 5}, basic::qos_ok{}, true);
     request_and_answer(pair, basic::qos{.prefetch_count = 6}, basic::qos_ok{}, false);
     for (const std::string_view name : {"a\tb", "c"})
-        request_and_answer(pair, spec::queue::declare{.queue = name}, spec::queue::declare_ok{name},
-                           false);
+        request_and_answer(pair, spec::queue::declare{.queue = name, .durable = false},
+                           spec::queue::declare_ok{name}, false);
     pair.far.hang_up();
     pair.accept();
     for (int count = 0; count < 2; ++count) {
@@ -60,8 +60,8 @@ TEST_CASE("a recovery that keeps losing its connection says so once") {
     client_options options;
     options.recovery.pause_first = options.recovery.pause_max = 1ms;
     played pair{{}, options};
-    request_and_answer(pair, spec::queue::declare{.queue = "q"}, spec::queue::declare_ok{"q"},
-                       true);
+    request_and_answer(pair, spec::queue::declare{.queue = "q", .durable = false},
+                       spec::queue::declare_ok{"q"}, true);
     for (int count = 0; count < 8; ++count) {
         pair.far.send(0, spec::connection::close{541, "INTERNAL_ERROR"});
         pair.accept();

@@ -50,7 +50,7 @@ struct with_work_queue {
     void reconnect() const {
         const auto sender = own_client.open_publisher();
         CHECK_FALSE(sender.publish({.immediate = true}, {}, "").confirmed());
-        CHECK(sender.publish({}, {}, "").confirmed());
+        CHECK(sender.publish({.mandatory = false}, {}, "").confirmed());
     }
 
     const char* variable = std::getenv("AMQP_URL");

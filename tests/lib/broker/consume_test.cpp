@@ -92,7 +92,8 @@ TEST_SUITE("consume") {
                                  .user_id = "guest",
                                  .app_id = "a"};
         const auto to = with.open_publisher();
-        CHECK(take(to.publish({.routing_key = queue}, sent, "x", use_future)).confirmed());
+        CHECK(take(to.publish({.routing_key = queue, .mandatory = false}, sent, "x", use_future))
+                  .confirmed());
         const auto from = with.consume(queue);
         const auto message = take(from.next(use_future));
         CHECK((message.properties() == sent));

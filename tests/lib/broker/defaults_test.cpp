@@ -76,8 +76,10 @@ TEST_SUITE("publish") {
     TEST_CASE("a declaration is durable, and its refusal names the setting for a transient one") {
         on_broker site;
         const std::string name = site.new_queue().substr(std::string_view{"amq."}.size());
+        channel used;
         const auto request = [&](const auto& method) {
-            return site.open_channel().request(method, use_future);
+            used = site.open_channel(); // a refusal closes the previous one
+            return used.request(method, use_future);
         };
         const spec::exchange::declare durable{.exchange = name, .type = "fanout"};
         const spec::exchange::declare transient{

@@ -113,7 +113,7 @@ TEST_SUITE("hooks") {
         take(from.next(use_future));
         std::promise<std::future<counters>> reading;
         asio::post(to.get_executor(), [&] {
-            to.publish({}, {}, "x", use_future);
+            to.publish({.mandatory = false}, {}, "x", use_future);
             reading.set_value(with.near.read_counters(use_future));
         });
         const auto all = take(take(reading.get_future()));

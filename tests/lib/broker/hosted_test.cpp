@@ -82,7 +82,7 @@ connect_options with_tokens(connect_options options, bool tells_expiry) {
 /// A channel caches its permissions, so each check takes a new one.
 bool may_publish(const client& token_client) {
     const auto sender = take(token_client.open_publisher({}, use_future));
-    return take(sender.publish({}, {}, "", use_future)).confirmed();
+    return take(sender.publish({.mandatory = false}, {}, "", use_future)).confirmed();
 }
 
 void check_tokens(const connect_options& options) {

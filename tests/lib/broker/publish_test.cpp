@@ -38,7 +38,8 @@ TEST_SUITE("publish") {
         const std::string_view nowhere = nowhere_name;
         const auto channel = with.open_channel();
         take(channel.request(
-            spec::exchange::declare{.exchange = nowhere, .type = "fanout", .auto_delete = true},
+            spec::exchange::declare{
+                .exchange = nowhere, .type = "fanout", .durable = false, .auto_delete = true},
             use_future));
         const auto to = with.open_publisher();
         std::vector<std::future<publish_outcome>> outcomes;

@@ -70,7 +70,7 @@ struct with_relay {
         proxy.end_old_connections();
         require_none(report.failures);
         require_none(events.next<client_event::completed>().failures);
-        await_deletion(q::declare{.queue = old_marker});
+        await_deletion(q::declare{.queue = old_marker, .durable = false});
         return report;
     }
     client_event::recovered reconnect() {
@@ -101,7 +101,8 @@ struct with_relay {
 
     std::string add_exchange() const {
         auto name = unique_name();
-        client.request(x::declare{.exchange = name, .type = "direct", .auto_delete = true});
+        client.request(
+            x::declare{.exchange = name, .type = "direct", .durable = false, .auto_delete = true});
         return name;
     }
     std::string add_queue(const q::declare& declaration) const {
@@ -194,10 +195,11 @@ TEST_CASE_FIXTURE(with_relay, "a queue and its exchanges vanish just before a st
     }
     const auto vanish = [&] {
         proxy.end_old_connections();
-        await_deletion(q::declare{.queue = queue});
+        await_deletion(q::declare{.queue = queue, .durable = false});
         if (!is_redeclared)
             return;
-        witness.request(x::declare{.exchange = inner, .type = "direct", .auto_delete = true});
+        witness.request(
+            x::declare{.exchange = inner, .type = "direct", .durable = false, .auto_delete = true});
         witness.request(q::declare{.queue = queue, .durable = true, .auto_delete = true});
     };
     for (const auto method : {x::bind::id, q::declare::id, q::bind::id, spec::basic::consume::id}) {
@@ -207,7 +209,7 @@ TEST_CASE_FIXTURE(with_relay, "a queue and its exchanges vanish just before a st
         require_delivery(outer, {consumer});
     }
     consumer.close();
-    await_deletion(x::declare{.exchange = outer}); // no guard is left
+    await_deletion(x::declare{.exchange = outer, .durable = false}); // no guard is left
 }
 
 TEST_CASE_FIXTURE(with_relay, "a client reconnects past a dead host, under the same name") {
@@ -243,14 +245,14 @@ TEST_CASE_FIXTURE(with_relay, "each new name of a server-named queue is reported
         const auto report = reconnect();
         REQUIRE(report.renamed.size() == 1);
         CHECK(report.renamed.front().from == old_name);
-        CHECK(exists(q::declare{.queue = report.renamed.front().to}));
+        CHECK(exists(q::declare{.queue = report.renamed.front().to, .durable = false}));
     }
 }
 
 TEST_CASE_FIXTURE(with_relay, "what another client has deleted is restored with its arguments") {
     const auto exchange = unique_name();
     const table limit{{"x-max-length", 1}, {"x-overflow", "reject-publish"}};
-    client.request(x::declare{.exchange = exchange, .type = "fanout"});
+    client.request(x::declare{.exchange = exchange, .type = "fanout", .durable = false});
     const auto queue = add_queue({.queue = unique_name(), .durable = true, .arguments = limit});
     client.request(q::bind{.queue = queue, .exchange = exchange});
     const auto delete_both = [&] {
@@ -294,11 +296,11 @@ TEST_CASE_FIXTURE(with_relay, "what the client has removed stays away, with auto
     SUBCASE("channel.close") {
         consumer.close();
     }
-    await_deletion(x::declare{.exchange = outer});
+    await_deletion(x::declare{.exchange = outer, .durable = false});
     reconnect();
-    CHECK_FALSE(exists(x::declare{.exchange = outer}));
-    CHECK(exists(x::declare{.exchange = inner}) == keeps_inner);
-    CHECK(exists(q::declare{.queue = queue}) == keeps_queue);
+    CHECK_FALSE(exists(x::declare{.exchange = outer, .durable = false}));
+    CHECK(exists(x::declare{.exchange = inner, .durable = false}) == keeps_inner);
+    CHECK(exists(q::declare{.queue = queue, .durable = false}) == keeps_queue);
 }
 
 TEST_CASE_FIXTURE(with_relay, "only live consumers are restored, and keep a tag that they chose") {

@@ -119,12 +119,13 @@ TEST_SUITE("client") {
     TEST_CASE("a binding waits for an exchange that another program declares after the loss") {
         on_broker owner;
         const auto on = owner.open_channel();
-        const x::declare late{.exchange = "declared late", .type = "fanout"};
+        const x::declare late{.exchange = "declared late", .type = "fanout", .durable = false};
         take(on.request(late, use_future));
         restored with{shared_broker()};
         const std::string queue = "bound to a late exchange";
         with.request(q::declare{.queue = queue, .durable = true});
-        with.request(x::declare{.exchange = "behind a late one", .type = "fanout"});
+        with.request(
+            x::declare{.exchange = "behind a late one", .type = "fanout", .durable = false});
         with.request(q::bind{.queue = queue, .exchange = "behind a late one"});
         with.request(q::bind{.queue = queue, .exchange = late.exchange});
         with.request(x::bind{.destination = "behind a late one", .source = late.exchange});
@@ -192,7 +193,7 @@ TEST_SUITE("client") {
         const std::vector<std::string> random{"any", "any 2", "any 3", "any 4", "any 5"};
         for (const auto& name : random)
             with.request(x::declare{.exchange = name, .type = "x-random", .durable = true});
-        with.request(q::declare{.queue = "fleeting"});
+        with.request(q::declare{.queue = "fleeting", .durable = false});
         with.request(q::declare{.queue = "jobs", .durable = true});
         // RabbitMQ 4 does not start when it has what it may not have.
         on_broker other{node.options()};

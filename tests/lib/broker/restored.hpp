@@ -48,8 +48,9 @@ class restored {
     }
     void confirm(std::string_view queue, std::string body) {
         const auto to = take(near.open_publisher({}, use_future));
-        CHECK(
-            take(to.publish({.routing_key = queue}, {}, std::move(body), use_future)).confirmed());
+        CHECK(take(to.publish({.routing_key = queue, .mandatory = false}, {}, std::move(body),
+                              use_future))
+                  .confirmed());
     }
     /// RabbitMQ closes the connection of whoever sets this flag.
     void lose() {

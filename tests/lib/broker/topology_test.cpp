@@ -13,8 +13,9 @@ namespace {
 /// Publishes and waits for the confirm: then a routed message is in its queue.
 void publish(on_broker& with, std::string_view exchange, std::string_view key, std::string body) {
     const auto to = with.open_publisher();
-    const auto outcome = take(
-        to.publish({.exchange = exchange, .routing_key = key}, {}, std::move(body), use_future));
+    const auto outcome =
+        take(to.publish({.exchange = exchange, .routing_key = key, .mandatory = false}, {},
+                        std::move(body), use_future));
     REQUIRE(outcome.confirmed());
 }
 
@@ -132,8 +133,10 @@ TEST_SUITE("topology") {
         const auto queue = with.new_queue();
         const std::string first = "first of " + queue;
         const std::string second = "second of " + queue;
-        take(channel.request(x::declare{.exchange = first, .type = "topic"}, use_future));
-        take(channel.request(x::declare{.exchange = second, .type = "fanout"}, use_future));
+        take(channel.request(x::declare{.exchange = first, .type = "topic", .durable = false},
+                             use_future));
+        take(channel.request(x::declare{.exchange = second, .type = "fanout", .durable = false},
+                             use_future));
         take(channel.request(x::bind{.destination = second, .source = first, .routing_key = "a.*"},
                              use_future));
         take(channel.request(q::bind{.queue = queue, .exchange = second}, use_future));

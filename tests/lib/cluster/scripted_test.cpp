@@ -224,7 +224,8 @@ TEST_CASE_FIXTURE(node_and_client, "what a publisher or a consumer declares is r
         recorded_count = 0;
     }
     consume("jobs");
-    node.serve(sender.request(spec::exchange::declare{.exchange = "events"}, use_future));
+    node.serve(sender.request(spec::exchange::declare{.exchange = "events", .durable = false},
+                              use_future));
     node.serve(sender.request(spec::queue::declare{.queue = "jobs", .durable = true}, use_future));
     node.serve(consumers[0].request(spec::queue::bind{"jobs", "events"}, use_future));
     lose();
@@ -358,7 +359,8 @@ TEST_CASE_FIXTURE(node_and_client, "a consumer that stays silent beyond the requ
 
 TEST_CASE_FIXTURE(node_and_client, "a bind without a guard waits for the former exclusive queue") {
     open();
-    request(spec::exchange::declare{.exchange = "events", .type = "fanout", .auto_delete = true});
+    request(spec::exchange::declare{
+        .exchange = "events", .type = "fanout", .durable = false, .auto_delete = true});
     request(spec::queue::declare{.exclusive = true});
     request(spec::queue::bind{"amq.gen-1", "events"});
     node.refusals["exchange.bind"] = {403, "ACCESS_REFUSED", 40, 30};

@@ -48,7 +48,7 @@ class asio_api {
     void publish_and_forget() {
         if (!publisher_)
             publisher_ = take(client_.open_publisher(forgetful, use_future));
-        publisher_.publish({}, {}, "", [](const publish_outcome&) {});
+        publisher_.publish({.mandatory = false}, {}, "", [](const publish_outcome&) {});
     }
     bool is_connected() const { return client_.is_connected(); }
     bool is_blocked() const { return client_.is_blocked(); }
@@ -92,7 +92,7 @@ class blocking_api {
     void publish_and_forget() {
         if (!messages_)
             messages_ = blocking::batch{client_.open_publisher(forgetful)};
-        messages_.publish({}, {}, "");
+        messages_.publish({.mandatory = false}, {}, "");
     }
     bool is_connected() const { return client_.is_connected(); }
     bool is_blocked() const { return client_.is_blocked(); }
@@ -138,7 +138,7 @@ class loop_api {
     void nack_up_to(delivery_id last, bool requeue) { client_.nack_up_to(last, requeue); }
 
     void publish_and_forget() {
-        client_.publish({}, {}, "", [](const publish_outcome&) {});
+        client_.publish({.mandatory = false}, {}, "", [](const publish_outcome&) {});
     }
     bool is_connected() const { return client_.is_connected(); }
     bool is_blocked() const { return client_.is_blocked(); }

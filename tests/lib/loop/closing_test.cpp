@@ -75,7 +75,7 @@ TEST_CASE_FIXTURE(scripted_loop, "without messages, close does not wait for the 
     connect();
     broker.hang_up();
     broker = listener.accept();
-    client->request(spec::queue::declare{}, tracer("declared"));
+    client->request(spec::queue::declare{.durable = false}, tracer("declared"));
     consume();
     client->close();
     expect_trace({"declared connection_closed", "ended", "closed"});
@@ -83,7 +83,7 @@ TEST_CASE_FIXTURE(scripted_loop, "without messages, close does not wait for the 
 
 TEST_CASE_FIXTURE(scripted_loop, "a client that gives up fails its calls, and then says why") {
     start();
-    client->request(spec::queue::declare{}, tracer("declared"));
+    client->request(spec::queue::declare{.durable = false}, tracer("declared"));
     consume();
     publish("body");
     broker = listener.accept();
@@ -123,7 +123,7 @@ TEST_CASE_FIXTURE(scripted_loop, "the destructor destroys callbacks uncalled, on
         client->publish({}, {}, "body", unwanted);
         accept_publisher();
         client->consume("q", {}, unwanted, unwanted);
-        client->request(spec::queue::declare{}, unwanted);
+        client->request(spec::queue::declare{.durable = false}, unwanted);
     }
     SUBCASE("without close") {}
     SUBCASE("after close") {

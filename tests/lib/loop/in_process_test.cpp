@@ -92,7 +92,8 @@ TEST_CASE("a relay needs no restart and loses nothing, wherever the connection i
         loop_client client{broker.options(),
                            {.on_error = [](const failure& fault) { throw error{fault}; },
                             .publisher = {.on_loss = on_loss::publish_again}}};
-        client.request(spec::exchange::declare{.exchange = "copies", .type = "fanout"});
+        client.request(
+            spec::exchange::declare{.exchange = "copies", .type = "fanout", .durable = false});
         client.request(spec::queue::declare{.queue = "outbox", .durable = true});
         client.request(spec::queue::bind{.queue = "outbox", .exchange = "copies"});
         client.consume("inbox", {}, [&](const delivery& message) {

@@ -5,7 +5,7 @@ namespace taskwire::test {
 
 TEST_CASE_FIXTURE(scripted_loop, "each call waits for the replies to earlier requests") {
     start();
-    client->request(spec::queue::declare{},
+    client->request(spec::queue::declare{.durable = false},
                     [&](const failure&, const auto& reply) { trace.emplace_back(reply->queue); });
     client->request(spec::queue::purge{"q"}, [&](const failure&, const auto& reply) {
         trace.push_back(std::to_string(reply->message_count));
@@ -35,7 +35,7 @@ TEST_CASE_FIXTURE(scripted_loop, "each call waits for the replies to earlier req
 TEST_CASE_FIXTURE(scripted_loop, "a loss repeats an interrupted declaration, but not a purge") {
     connect();
     client->request(spec::queue::purge{"q"}, tracer("purged"));
-    client->request(spec::queue::declare{.queue = "q"}, tracer("declared"));
+    client->request(spec::queue::declare{.queue = "q", .durable = false}, tracer("declared"));
     const auto interrupt = [&] {
         broker.open_channel();
         broker.next_frame();
@@ -67,7 +67,7 @@ TEST_CASE_FIXTURE(scripted_loop, "a declaration and a consumer outlast an alarm"
         broker.expect<spec::channel::close>();
     };
     SUBCASE("a declaration") {
-        client->request(spec::queue::declare{.queue = "q"}, tracer("declared"));
+        client->request(spec::queue::declare{.queue = "q", .durable = false}, tracer("declared"));
         stall();
         broker.open_channel();
         answer<spec::queue::declare>(spec::queue::declare_ok{"q"});
@@ -109,7 +109,7 @@ TEST_CASE_FIXTURE(scripted_loop, "what waits for the first connection has limits
         loop.publisher.waiting_bytes_max = 5;
     }
     start();
-    client->request(spec::queue::declare{}, tracer("declared"));
+    client->request(spec::queue::declare{.durable = false}, tracer("declared"));
     expect_trace({"declared connection_lost"});
     for (int count = 0; count < 3; ++count)
         publish("xx");

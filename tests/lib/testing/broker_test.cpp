@@ -116,7 +116,7 @@ TEST_CASE("a client restores a transient queue after an outage") {
     testing::broker broker;
     broker.permit_transient_queues();
     const blocking::client client{broker.options()};
-    client.request(spec::queue::declare{"jobs"});
+    client.request(spec::queue::declare{.queue = "jobs", .durable = false});
     const auto consumer = client.open_consumer("jobs");
     broker.stop();
     CHECK_FALSE(broker.has_queue("jobs"));
@@ -147,7 +147,8 @@ TEST_CASE("the client and the test both learn the name of a missing feature") {
     check_missing("'x-random'",
                   [&] { client.request(spec::exchange::declare{"events", "x-random"}); });
     const table plugin{{"x-plugin", 1}};
-    const spec::exchange::declare events{.exchange = "a", .type = "topic", .arguments = plugin};
+    const spec::exchange::declare events{
+        .exchange = "a", .type = "topic", .durable = false, .arguments = plugin};
     check_missing("'x-plugin'", [&] { client.request(events); });
     check_missing("'x-plugin'",
                   [&] { std::ignore = client.open_consumer("jobs", {.arguments = plugin}); });
@@ -161,7 +162,7 @@ TEST_CASE("the client and the test both learn the name of a missing feature") {
     CHECK(publisher.publish({}, {.headers = table{{"CC", array{"jobs"}}}}, "").code() ==
           reply_code::not_implemented);
     CHECK_THROWS_WITH(broker.verify(), doctest::Contains("'CC'"));
-    CHECK(publisher.publish({}, {}, "").confirmed());
+    CHECK(publisher.publish({.mandatory = false}, {}, "").confirmed());
 }
 
 TEST_CASE("a test names arguments to ignore") {
@@ -172,8 +173,8 @@ TEST_CASE("a test names arguments to ignore") {
     broker.declare_queue("jobs", arguments);
     const blocking::client client{broker.options()};
     client.request(spec::queue::declare{.queue = "jobs", .durable = true, .arguments = arguments});
-    client.request(
-        spec::exchange::declare{.exchange = "events", .type = "topic", .arguments = arguments});
+    client.request(spec::exchange::declare{
+        .exchange = "events", .type = "topic", .durable = false, .arguments = arguments});
     CHECK(take(client.open_consumer("jobs", {.arguments = arguments})).body() == "a");
     CHECK_THROWS_WITH(broker.declare_queue("jobs", table{arguments}.append("x-other", 1)),
                       doctest::Contains("'x-other'; see broker.ignore_argument()"));
@@ -264,7 +265,7 @@ TEST_CASE("a client restores the bindings of a transient exchange after a restar
     broker.declare_queue("jobs");
     broker.bind("jobs", "amq.headers", "", urgent);
     const blocking::client client{broker.options()};
-    client.request(spec::exchange::declare{"relay", "fanout"});
+    client.request(spec::exchange::declare{.exchange = "relay", .type = "fanout", .durable = false});
     client.request(spec::exchange::bind{"relay", "amq.topic", "#"});
     client.request(spec::exchange::bind{"amq.headers", "relay"});
     const auto consumer = client.open_consumer("jobs");

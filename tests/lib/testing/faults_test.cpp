@@ -47,8 +47,8 @@ TEST_CASE_FIXTURE(site, "a restart keeps what is durable and persistent") {
     const auto classic = new_queue();
     const auto quorum = new_queue({{"x-queue-type", "quorum"}});
     for (const auto& queue : {classic, quorum}) {
-        fill(queue, {"transient"});
-        fill(queue, {"persistent"}, {.delivery_mode = delivery_mode::persistent});
+        fill(queue, {"transient"}, {.delivery_mode = delivery_mode::transient});
+        fill(queue, {"persistent"});
     }
     auto options = broker.options();
     options.recovery.reconnect_for = 0ms; // so it declares nothing again

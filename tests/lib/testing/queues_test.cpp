@@ -68,7 +68,8 @@ TEST_CASE_FIXTURE(site, "inequivalent and invalid declarations are refused") {
 }
 
 TEST_CASE_FIXTURE(site, "since RabbitMQ 4.3, a new queue must be durable or exclusive") {
-    const spec::queue::declare transient{.queue = declared.emplace_back(new_name())};
+    const spec::queue::declare transient{.queue = declared.emplace_back(new_name()),
+                                         .durable = false};
     const blocking::client other{broker.options()};
     if (broker.is_at_least_4_3()) {
         const auto fault = thrown_by([&] { return other.request(transient); });
@@ -77,7 +78,8 @@ TEST_CASE_FIXTURE(site, "since RabbitMQ 4.3, a new queue must be durable or excl
     } else {
         CHECK_NOTHROW(other.request(transient));
     }
-    CHECK(refusal(spec::queue::declare{.queue = new_queue()}) == reply_code::precondition_failed);
+    CHECK(refusal(spec::queue::declare{.queue = new_queue(), .durable = false}) ==
+          reply_code::precondition_failed);
 }
 
 TEST_CASE_FIXTURE(site, "an exclusive queue belongs to its connection") {

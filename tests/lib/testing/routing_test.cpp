@@ -16,7 +16,8 @@ TEST_CASE_FIXTURE(site, "a message keeps its properties and a body of any size")
                                              .timestamp = 1'700'000'000};
     const auto consumer = client.open_consumer(queue, {.no_ack = true});
     for (const std::size_t size : {0U, 1U, 131'064U, 400'000U}) {
-        fill(queue, {std::string(size, 'x')}, properties);
+        const spec::basic::publish method{.routing_key = queue, .mandatory = false};
+        REQUIRE(publisher.publish(method, properties, std::string(size, 'x')).confirmed());
         const auto message = take(consumer);
         CHECK(message.body() == std::string(size, 'x'));
         CHECK((message.properties() == properties));
@@ -50,7 +51,7 @@ TEST_CASE_FIXTURE(site, "each exchange type selects its routing keys") {
         for (const auto& key : row.binding_keys)
             client.request(spec::queue::bind{queue, exchange, key});
         for (const auto& key : keys)
-            REQUIRE(publisher.publish({exchange, key}, {}, key).confirmed());
+            REQUIRE(publisher.publish({exchange, key, false}, {}, key).confirmed());
         CHECK(drain(queue) == row.routed);
     }
 }
@@ -74,8 +75,8 @@ TEST_CASE_FIXTURE(
 
 TEST_CASE_FIXTURE(site, "an unroutable message is returned only if it is mandatory") {
     const auto key = new_name();
-    CHECK(publisher.publish({"amq.direct", key}, {}, "").confirmed());
-    const auto outcome = publisher.publish({"amq.direct", key, true}, {}, "");
+    CHECK(publisher.publish({"amq.direct", key, false}, {}, "").confirmed());
+    const auto outcome = publisher.publish({"amq.direct", key}, {}, "");
     CHECK(outcome.status() == kind::returned);
     CHECK(outcome.code() == reply_code::no_route);
 }
@@ -85,17 +86,18 @@ TEST_CASE_FIXTURE(site, "invalid properties are refused, and the publisher conti
           reply_code::precondition_failed);
     CHECK(publisher.publish({}, {.reply_to = "amq.rabbitmq.reply-to"}, "").code() ==
           reply_code::precondition_failed);
-    CHECK(publisher.publish({}, {}, "").confirmed());
+    CHECK(publisher.publish({.mandatory = false}, {}, "").confirmed());
 }
 
 TEST_CASE_FIXTURE(site, "wrong uses of an exchange are refused") {
     using spec::exchange::declare;
     const auto name = new_name();
     const auto queue = new_queue();
-    client.request(declare{.exchange = name, .type = "topic", .internal = true});
+    client.request(declare{.exchange = name, .type = "topic", .durable = false, .internal = true});
     CHECK(publisher.publish({name}, {}, "").code() == reply_code::access_refused);
-    CHECK(refusal(declare{.exchange = name, .type = "direct", .internal = true}) ==
-          reply_code::precondition_failed);
+    CHECK(
+        refusal(declare{.exchange = name, .type = "direct", .durable = false, .internal = true}) ==
+        reply_code::precondition_failed);
     client.request(spec::exchange::delete_{name});
     client.request(spec::exchange::delete_{name});
     CHECK(refusal(declare{.exchange = name, .passive = true}) == reply_code::not_found);
@@ -147,9 +149,10 @@ TEST_CASE_FIXTURE(site, "a headers exchange matches all or any arguments of a bi
         const auto exchange = new_exchange("headers");
         client.request(spec::queue::bind{queue, exchange, "unused", row.first});
         for (std::size_t index = 0; index < headers.size(); ++index)
-            REQUIRE(
-                publisher.publish({exchange}, {.headers = headers[index]}, std::to_string(index))
-                    .confirmed());
+            REQUIRE(publisher
+                        .publish({exchange, "", false}, {.headers = headers[index]},
+                                 std::to_string(index))
+                        .confirmed());
         CHECK(drain(queue) == row.second);
     }
     CHECK(refusal(spec::queue::bind{queue, "amq.match", "", table{{"x-match", "most"}}}) ==

@@ -82,9 +82,9 @@ TEST_CASE("RabbitMQ demands UTF-8 of short strings that a client sends, but of n
     const auto ask = [](const spec::any_method& method) {
         return shared_rabbitmq_judge().ask('M', encoded(method)).text;
     };
-    CHECK(refused(ask(spec::queue::declare{.queue = "\xff"})));
+    CHECK(refused(ask(spec::queue::declare{.queue = "\xff", .durable = false})));
     CHECK(refused(ask(spec::basic::consume{.consumer_tag = "\xc3"})));
-    CHECK(ask(spec::basic::publish{.routing_key = "\xff"}) ==
+    CHECK(ask(spec::basic::publish{.routing_key = "\xff", .mandatory = false}) ==
           "basic.publish exchange=0: routing_key=1:\\xff mandatory=0 immediate=0");
 }
 

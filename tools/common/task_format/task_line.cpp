@@ -65,7 +65,7 @@ void append_originals(std::string& out, const spec::basic::properties& propertie
     };
     const auto add_if_binary = [&add]<class Value>(const char* name,
                                                    const std::optional<Value>& value) {
-        if constexpr (std::is_same_v<Value, std::string_view>)
+        if constexpr (std::is_convertible_v<Value, std::string_view>)
             if (value && !is_utf8(*value))
                 add(name, *value);
     };
