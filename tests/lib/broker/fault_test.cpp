@@ -77,7 +77,8 @@ TEST_SUITE("fault") {
         with.lose();
         with.seen.recovered();
         node.control("set_vm_memory_high_watermark 0.00001");
-        auto outcome = sender.publish({.routing_key = "nowhere"}, {}, "x", use_future);
+        auto outcome =
+            sender.publish({.routing_key = "nowhere", .mandatory = false}, {}, "x", use_future);
         take(blocked.get_future());
         node.control("set_vm_memory_high_watermark 0.4");
         take(unblocked.get_future());

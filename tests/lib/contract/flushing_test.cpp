@@ -116,6 +116,30 @@ TEST_SUITE("contract") {
             }
     }
 
+    TEST_CASE("an io_context that is destroyed with unconfirmed messages says so") {
+        const alarmed_broker place;
+        const captured_stderr output;
+        {
+            asio::io_context context;
+            const auto result_of = [&context](auto pending) {
+                while (pending.wait_for(0s) != std::future_status::ready)
+                    REQUIRE(context.run_one_for(patience) == 1);
+                return pending.get();
+            };
+            const auto program =
+                result_of(client::open(context.get_executor(), place.options, use_future));
+            const auto sender = result_of(program.open_publisher({}, use_future));
+            const auto tasks = result_of(work_queue::open(program, "jobs", {}, use_future));
+            for (const auto* body : {"first", "second"})
+                sender.publish({.routing_key = "jobs"}, {}, body, asio::detached);
+            tasks.submit("third", {}, asio::detached);
+            context.poll();
+        }
+        for (const std::string count : {"2", "1"})
+            CHECK(output.text().find("waiting for " + count + " (or more; the io_context") !=
+                  std::string::npos);
+    }
+
     TEST_CASE("cancelling a close abandons the messages at once") {
         alarmed_broker place;
         place.options.connect.flush_timeout = 1h;

@@ -65,6 +65,8 @@ TEST_SUITE("contract") {
         }
         const auto& text = has_log ? log : printed;
         CHECK(text.find("not read: nacked") != std::string::npos);
+        CHECK(text.find("with the key 'jobs'") != std::string::npos);
+        CHECK(printed.ends_with("2 messages have failed unnoticed\n") != has_log);
         CHECK(text.find("not read") == text.rfind("not read"));
         CHECK(printed.empty() == has_log);
     }
@@ -110,6 +112,19 @@ TEST_SUITE("contract") {
         auto outcome = blocking::client{options}.open_publisher().publish(to_jobs, {}, "");
         outcome = {};
         CHECK(output.text().find("not read: nacked") != std::string::npos);
+    }
+
+    TEST_CASE("a client's close counts the dropped tasks that have timed out during it") {
+        testing::broker broker{patience};
+        const captured_stderr output;
+        auto options = broker.options();
+        options.connect.protocol.close_timeout = 10ms;
+        const blocking::client program{options};
+        const auto tasks = blocking::work_queue::open(program, "jobs");
+        broker.block();
+        for (const auto* body : {"first", "second"})
+            std::ignore = tasks.start_submit(body, {.timeout = 100ms});
+        CHECK(says(thrown_by([&] { program.close(); }), "2 failed unnoticed"));
     }
 
     TEST_CASE_FIXTURE(nacking_broker, "a task's failure fails a close unless it is read") {

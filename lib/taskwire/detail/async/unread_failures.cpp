@@ -46,6 +46,18 @@ class failure_ledger {
             discard(*each);
     }
 
+    /// For an end without a `close`: the lines so far have named only one failure of each cause.
+    void print_total() {
+        if (origin_.is_inherited())
+            return;
+        const std::lock_guard locked{mutex_};
+        std::size_t count = 0;
+        for (const auto& [source, each] : std::exchange(discarded_, {}))
+            count += each.count;
+        if (!log_ && count > logged_causes_.size())
+            print_to_stderr(std::to_string(count) + " messages have failed unnoticed");
+    }
+
     /// Of all sources if `source` is null.
     failure take(const failure_source* source) {
         const auto matches = [source](const failure_source& other) {
@@ -159,8 +171,10 @@ void failure_notice::mark_held() {
 
 /// The log function refers to the client's executor or thread.
 unread_failures::~unread_failures() {
-    if (ledger_)
-        ledger_->set_log({});
+    if (!ledger_)
+        return;
+    ledger_->print_total();
+    ledger_->set_log({});
 }
 
 std::unique_ptr<failure_notice> unread_failures::watch(completion_queue& queue,
@@ -185,8 +199,10 @@ failure unread_failures::take_all() {
 }
 
 void unread_failures::discard_held() {
-    if (ledger_)
-        ledger_->discard_held();
+    if (!ledger_)
+        return;
+    ledger_->discard_held();
+    ledger_->print_total();
 }
 
 } // namespace taskwire::detail

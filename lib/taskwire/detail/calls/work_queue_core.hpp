@@ -73,6 +73,10 @@ class work_queue_core : public std::enable_shared_from_this<work_queue_core> {
         bool is_detached = false; ///< a call that ends with its confirm
         std::shared_ptr<const reply_queues::address> reply_to{};
         bool is_flushed = false; ///< `flush_` waits for its confirm
+
+        bool is_unconfirmed() const {
+            return arrived != arrival::confirmed && request.operation != task_request::kind::open;
+        }
     };
     using task_map = call_table<pending_task>;
 

@@ -1,6 +1,7 @@
 // The part of work_queue_core that ends operations: by a result, a timeout, cancelling or closing.
 #include <taskwire/detail/calls/work_queue_core.hpp>
 
+#include <taskwire/detail/async/process.hpp>
 #include <taskwire/printable.hpp>
 
 namespace taskwire::detail {
@@ -135,10 +136,8 @@ void work_queue_core::close(operation_id operation, close_callback done) {
 
 void work_queue_core::flush(flush_scope scope, flush_callback done) {
     for (auto& [number, task] : tasks_) {
-        const bool is_unconfirmed = task.arrived != arrival::confirmed &&
-                                    task.request.operation != task_request::kind::open;
         const bool is_in_scope = scope == flush_scope::all || !task.request.blocks_thread;
-        if (is_unconfirmed && is_in_scope && !std::exchange(task.is_flushed, true))
+        if (task.is_unconfirmed() && is_in_scope && !std::exchange(task.is_flushed, true))
             flush_.add(1, weak_from_this());
     }
     flush_.wait(std::move(done));
@@ -219,6 +218,11 @@ void work_queue_core::end(const failure& cause) {
 /// none.
 void work_queue_core::abandon() {
     state_ = state::closed;
+    std::size_t count = 0;
+    for (const auto& [number, task] : tasks_)
+        count += task.is_unconfirmed() ? 1U : 0U;
+    if (count != 0)
+        print_to_stderr(describe(flush_failure(count, "or more; the io_context was destroyed")));
     tasks_.clear();
     close_waiters_.abandon();
     flush_.abandon();

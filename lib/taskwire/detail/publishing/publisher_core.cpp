@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <string>
 
+#include <taskwire/detail/async/process.hpp>
 #include <taskwire/detail/publishing/confirm_watch.hpp>
 #include <taskwire/detail/session/channel_core.hpp>
 #include <taskwire/detail/session/session.hpp>
@@ -23,6 +24,19 @@ std::string with_own_size(std::string text, const outgoing* message) {
         at += label.size();
         text.replace(at, text.find(' ', at) - at, std::to_string(message->body().size()));
     }
+    return text;
+}
+
+/// For a program that has not read the outcome. `message` is null if the publisher kept no copy.
+std::string explain(const publish_outcome& failed, const outgoing* message) {
+    auto text = to_string(failed);
+    if (message != nullptr) {
+        const auto method = message->head().method();
+        text.append(", for the exchange '").append(method.exchange);
+        text.append("' with the key '").append(method.routing_key).append("'");
+    }
+    if (failed.status() == kind::returned)
+        text += "; declare or bind a queue, or set .mandatory = false";
     return text;
 }
 
@@ -65,8 +79,9 @@ void publisher_core::refuse(outcome_callback& done, publish_outcome why) {
 
 void publisher_core::watch_reading(publish_outcome& failed) {
     if (options().report_unread_failures)
-        failed.details_->notice = queue_->records().unread.watch(*queue_, weak_from_this(),
-                                                                 failed.code(), to_string(failed));
+        failed.details_->notice =
+            queue_->records().unread.watch(*queue_, weak_from_this(), failed.code(),
+                                           explain(failed, failed.details_->message.get()));
 }
 
 TASKWIRE_INLINE publisher_core::entry& publisher_core::enter(proto::ticket which,
@@ -222,6 +237,11 @@ void publisher_core::abandon() {
     ended_ = {errc::channel_closed};
     keeper_ = {};
     const auto entries = std::exchange(entries_, {});
+    const auto count =
+        std::ranges::count_if(entries, [](const entry& each) { return bool{each.done}; });
+    if (count != 0 && options().report_unread_failures)
+        print_to_stderr(describe(flush_failure(static_cast<std::size_t>(count),
+                                               "or more; the io_context was destroyed")));
     ready_waiters_.abandon();
     drain_waiters_.abandon();
     close_waiters_.abandon();

@@ -84,10 +84,9 @@ failure client_core::take_close_result() {
         return close_failure();
     if (dropped_count_ != 0)
         return flush_failure(dropped_count_, reason_of(unfinished_).text);
-    if (unfinished_)
-        return unfinished_;
-    const auto unread = queue_->records().unread.take_all();
-    return unread ? unread : close_failure();
+    if (auto unread = queue_->records().unread.take_all())
+        return unread;
+    return unfinished_ ? unfinished_ : close_failure();
 }
 
 void client_core::delay_close(operation_id operation, close_callback on_closing,
