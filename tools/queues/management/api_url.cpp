@@ -40,8 +40,10 @@ uri parse_url(std::string_view text, std::string& path) {
     if (!result.host)
         refuse("the host is missing");
     uri_query allowed;
-    if (result.tls)
+    if (result.tls) {
         allowed.cacertfile = result.query.cacertfile;
+        allowed.tls_request = result.query.tls_request;
+    }
     if (result.query != allowed)
         refuse("its only parameter is cacertfile, which needs https://");
     path = text.substr(path_at, query_at - path_at);
