@@ -116,6 +116,7 @@ TEST_SUITE("contract") {
 
     TEST_CASE("a client's close counts the dropped tasks that have timed out during it") {
         testing::broker broker{patience};
+        broker.declare_queue("jobs");
         const captured_stderr output;
         auto options = broker.options();
         options.connect.protocol.close_timeout = 10ms;

@@ -265,7 +265,8 @@ TEST_CASE("a client restores the bindings of a transient exchange after a restar
     broker.declare_queue("jobs");
     broker.bind("jobs", "amq.headers", "", urgent);
     const blocking::client client{broker.options()};
-    client.request(spec::exchange::declare{.exchange = "relay", .type = "fanout", .durable = false});
+    client.request(
+        spec::exchange::declare{.exchange = "relay", .type = "fanout", .durable = false});
     client.request(spec::exchange::bind{"relay", "amq.topic", "#"});
     client.request(spec::exchange::bind{"amq.headers", "relay"});
     const auto consumer = client.open_consumer("jobs");
