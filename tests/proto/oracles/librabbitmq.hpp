@@ -9,6 +9,7 @@
 #include <string>
 #include <string_view>
 
+#include <taskwire/field_types.hpp>
 #include <taskwire/table.hpp>
 
 /// librabbitmq's values from ours and back, for comparison.

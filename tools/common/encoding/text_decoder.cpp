@@ -63,9 +63,9 @@ void text_decoder::decode_utf16(bool is_last) {
         const bool is_pair = is_high_surrogate(unit_at(offset));
         if (is_pair && offset + 4 > undecoded_.size())
             break;
-        const std::array units{unit_at(offset), is_pair ? unit_at(offset + 2) : U'\0'};
+        const std::array code_units{unit_at(offset), is_pair ? unit_at(offset + 2) : U'\0'};
         try {
-            utf8::utf16to8(units.begin(), units.end() - (is_pair ? 0 : 1),
+            utf8::utf16to8(code_units.begin(), code_units.end() - (is_pair ? 0 : 1),
                            std::back_inserter(text_));
             offset += is_pair ? 2 : 0;
         } catch (const utf8::invalid_utf16&) {

@@ -7,7 +7,7 @@
 void send_task(void* context, const std::function<void(bool)>& done) {
     const auto publish = [done](std::error_code, const taskwire::publisher& publisher) {
         publisher.publish(
-            {}, {}, "task",
+            {.mandatory = false}, {}, "task",
             [done, strand = publisher.get_executor()](const taskwire::publish_outcome& outcome) {
                 done(outcome.confirmed() && strand.running_in_this_thread());
             });
