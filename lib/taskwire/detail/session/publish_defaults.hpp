@@ -1,5 +1,6 @@
 #pragma once
 
+#include <optional>
 #include <string_view>
 
 #include <taskwire/message.hpp>
@@ -18,13 +19,20 @@ inline bool is_direct_reply(const spec::basic::publish& method) {
 
 /// The properties with which a message is published: it is persistent unless they say otherwise.
 /// A direct reply is never stored, so it gets no mode. Call this once for a message.
-inline spec::basic::properties with_delivery_mode(const spec::basic::publish& method,
-                                                  spec::basic::properties properties) {
-    if (properties.delivery_mode == delivery_mode::omitted)
-        properties.delivery_mode.reset();
-    else if (!properties.delivery_mode && !is_direct_reply(method))
-        properties.delivery_mode = delivery_mode::persistent;
-    return properties;
+/// *Lifetimes*: the result is `given`, or else lives in `copy`: by default until the end of the
+/// caller's expression.
+inline const spec::basic::properties&
+with_delivery_mode(const spec::basic::publish& method, const spec::basic::properties& given,
+                   std::optional<spec::basic::properties>&& copy = std::nullopt) {
+    if (given.delivery_mode ? *given.delivery_mode != delivery_mode::omitted
+                            : is_direct_reply(method))
+        return given;
+    auto& mode = copy.emplace(given).delivery_mode;
+    if (mode)
+        mode.reset();
+    else
+        mode = delivery_mode::persistent;
+    return *copy;
 }
 
 inline spec::basic::publish without_mandatory(spec::basic::publish method) {

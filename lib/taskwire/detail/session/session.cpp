@@ -265,9 +265,9 @@ void session::request(proto::channel_id where, proto::encoded_method method, ope
 
 proto::publish_result session::publish(proto::channel_id where, const proto::message_head& head,
                                        const offered_body& body) {
-    if (facts_.counts_direct_replies_as_unroutable && head.is_mandatory() &&
-        is_direct_reply(head.method()))
-        return publish(where, {without_mandatory(head.method()), head.properties()}, body);
+    if (head.is_mandatory() && facts_.counts_direct_replies_as_unroutable)
+        if (const auto result = publish_if_direct_reply(where, head, body))
+            return *result;
     ask_for_turn(); // first: if there is no memory for the message, the turn reports the end
     if (body.is_large())
         return publish_large(where, head, body);
@@ -275,6 +275,15 @@ proto::publish_result session::publish(proto::channel_id where, const proto::mes
     write_early();
     counted().published += result.error ? 0U : 1U;
     return result;
+}
+
+/// Not as mandatory, because this broker would return the reply although it delivers it.
+std::optional<proto::publish_result>
+session::publish_if_direct_reply(proto::channel_id where, const proto::message_head& head,
+                                 const offered_body& body) {
+    if (!is_direct_reply(head.method()))
+        return std::nullopt;
+    return publish(where, {without_mandatory(head.method()), head.properties()}, body);
 }
 
 proto::publish_result session::publish_large(proto::channel_id where,

@@ -223,6 +223,9 @@ class session final : public connection_core, public std::enable_shared_from_thi
         if (!pending_.write && machine_.queued_bytes() >= enough)
             flush();
     }
+    std::optional<proto::publish_result> publish_if_direct_reply(proto::channel_id where,
+                                                                 const proto::message_head& head,
+                                                                 const offered_body& body);
     proto::publish_result publish_large(proto::channel_id where, const proto::message_head& head,
                                         const offered_body& body);
     void post_turn();
