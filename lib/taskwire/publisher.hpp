@@ -19,9 +19,10 @@ namespace taskwire {
 /// is encoded directly into the output buffer, and `co_await ready()` does not suspend below the
 /// window. A message is persistent and mandatory by default. A mandatory one gets the header
 /// "taskwire-sequence" in front of its own: a basic.return has no tag, and this header names its
-/// publish. *Lifetimes*: handles are cheap and share the publisher's channel, which closes when the
-/// last one is gone and every message has its outcome; the connection lives until then. *Thread
-/// safety*: may be used from any thread.
+/// publish.
+/// *Lifetimes*: handles are cheap and share the publisher's channel, which closes when the last one
+/// is gone and every message has its outcome; the connection lives until then.
+/// *Thread safety*: may be used from any thread.
 class publisher : public detail::settling<publisher> {
   public:
     publisher() = default;
