@@ -147,7 +147,7 @@ auto channel::publish(const spec::basic::publish& method, const spec::basic::pro
                 std::decay_t<Token>{std::forward<Token>(token)}, handle_.core(),
                 [&](detail::channel_core& self, detail::operation_id, auto done) {
                     done(self.publish({detail::without_mandatory(method),
-                                       detail::with_delivery_mode(method, properties)},
+                                       detail::published_properties{method, properties}.get()},
                                       detail::offered_body{std::forward<Body>(body)})
                              .code);
                 });

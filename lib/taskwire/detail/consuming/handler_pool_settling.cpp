@@ -28,7 +28,7 @@ failure publish_reply(channel_core& channel, const delivery& task, response answ
         properties.content_type = answer.content_type;
     if (!answer.headers.empty())
         properties.headers = answer.headers;
-    const auto fault = channel.publish({method, with_delivery_mode(method, properties)},
+    const auto fault = channel.publish({method, published_properties{method, properties}.get()},
                                        offered_body{std::move(answer.body)});
     const bool comes_again = channel.reason() || fault.code == errc::channel_closed;
     return comes_again ? failure{} : fault;

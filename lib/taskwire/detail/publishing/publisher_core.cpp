@@ -121,7 +121,7 @@ void publisher_core::publish(const spec::basic::publish& method,
                              const spec::basic::properties& properties, const offered_body& body,
                              operation_id operation, outcome_callback&& done) {
     if (sends_once() && admits(body.size()))
-        send_once({method, with_delivery_mode(method, properties)}, method.immediate, body,
+        send_once({method, published_properties{method, properties}.get()}, method.immediate, body,
                   operation, std::move(done));
     else
         publish({method, properties, body, queue_->records().bodies}, operation, std::move(done));

@@ -63,9 +63,8 @@ class outgoing {
         : body_size_(body.size()),
           is_mandatory_(method.mandatory),
           is_immediate_(method.immediate) {
-        std::optional<spec::basic::properties> changed_properties = std::nullopt;
-        const auto& properties =
-            with_delivery_mode(method, given_properties, std::move(changed_properties));
+        const published_properties published{method, given_properties};
+        const auto& properties = published.get();
         const auto method_size = wire::measure(method);
         const auto list_size = wire::measure(properties);
         const auto& faulty = method_size.fault != errc{} ? method_size : list_size;

@@ -18,22 +18,25 @@ inline bool is_direct_reply(const spec::basic::publish& method) {
 }
 
 /// The properties with which a message is published: it is persistent unless they say otherwise.
-/// A direct reply is never stored, so it gets no mode. Call this once for a message.
-/// *Lifetimes*: the result is `given`, or else lives in `copy`: by default until the end of the
-/// caller's expression.
-inline const spec::basic::properties&
-with_delivery_mode(const spec::basic::publish& method, const spec::basic::properties& given,
-                   std::optional<spec::basic::properties>&& copy = std::nullopt) {
-    if (given.delivery_mode ? *given.delivery_mode != delivery_mode::omitted
-                            : is_direct_reply(method))
-        return given;
-    auto& mode = copy.emplace(given).delivery_mode;
-    if (mode)
-        mode.reset();
-    else
-        mode = delivery_mode::persistent;
-    return *copy;
-}
+/// A direct reply is never stored, so it gets no mode. Apply this once to a message.
+///
+/// *Lifetimes*: it refers to the given properties, and copies them only if their mode changes.
+class published_properties {
+  public:
+    published_properties(const spec::basic::publish& method, const spec::basic::properties& given)
+        : given_(given) {
+        if (given.delivery_mode == delivery_mode::omitted)
+            changed_.emplace(given).delivery_mode.reset();
+        else if (!given.delivery_mode && !is_direct_reply(method))
+            changed_.emplace(given).delivery_mode = delivery_mode::persistent;
+    }
+
+    const spec::basic::properties& get() const { return changed_ ? *changed_ : given_; }
+
+  private:
+    const spec::basic::properties& given_;
+    std::optional<spec::basic::properties> changed_;
+};
 
 inline spec::basic::publish without_mandatory(spec::basic::publish method) {
     method.mandatory = false;
