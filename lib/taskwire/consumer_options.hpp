@@ -39,7 +39,8 @@ std::string_view name_of(detail::name_tag, on_overflow value);
 enum class on_close {
     /// If the client has declared the queue: `keep_order` with x-single-active-consumer, and else
     /// `keep_attempts`. Otherwise the consumer is cancelled only to protect its acknowledgements,
-    /// in a drain, or once one of the deliveries has failed five times.
+    /// in a drain, or if the deliveries may have been returned before. So closes cost a message one
+    /// attempt at most, and a standby's order holds only at the first handover.
     automatic,
     keep_attempts, ///< cancels and returns them
     /// Neither a close nor a drain cancels the consumer, so a standby gets all messages in order.

@@ -119,11 +119,36 @@ TEST_SUITE("contract") {
             return;
         for (const auto choice : {on_close::automatic, on_close::keep_attempts}) {
             message_ledger ledger{
-                {}, 30, {{"x-delivery-limit", choice == on_close::automatic ? 5 : 0}}};
+                {}, 30, {{"x-delivery-limit", choice == on_close::automatic ? 1 : 0}}};
             for (int run = 0; run < 8; ++run) {
                 Api program{ledger.program_options()};
                 program.consume(ledger.queue(), {.prefetch_count = 30, .on_close = choice});
                 handle(program, ledger, next_of(program));
+                program.close();
+                ledger.await_consumer_end();
+            }
+            ledger.judge();
+        }
+    }
+
+    TEST_CASE_TEMPLATE("a close spares returned messages that are still on their way", Api,
+                       asio_api, blocking_api) {
+        if (!has_free_requeue(either_broker{}.options()))
+            return;
+        for (const bool takes_one : {false, true}) {
+            CAPTURE(takes_one);
+            message_ledger ledger{{}, 10, {{"x-delivery-limit", 1}}};
+            const auto crashing = ledger.client.open_consumer(
+                ledger.queue(), {.prefetch_count = 10, .on_close = on_close::plain});
+            for (int count = 0; count < 10; ++count)
+                take(crashing);
+            crashing.close();
+            ledger.await_consumer_end();
+            for (int run = 0; run < 4; ++run) {
+                Api program{ledger.program_options()};
+                program.consume(ledger.queue(), {});
+                if (takes_one)
+                    handle(program, ledger, next_of(program));
                 program.close();
                 ledger.await_consumer_end();
             }

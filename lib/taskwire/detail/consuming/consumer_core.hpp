@@ -185,7 +185,6 @@ class consumer_core : public std::enable_shared_from_this<consumer_core> {
         /// `seen` at the last call of pause, resume or set_prefetch.
         std::uint64_t seen_at_change = 0;
         std::uint64_t counted = 0;      ///< see `has_counted_attempts`
-        std::uint64_t failed = 0;       ///< with `tolerated_failure_count` failures or more
         std::uint64_t last_attempt = 0; ///< see `declared_queue::is_last_attempt`
         std::uint64_t range_end = 0;    ///< the highest of a settlement with `multiple`
     };

@@ -24,8 +24,8 @@ bool wants_order(on_close choice, const queue_facts& queue) {
     return false;
 }
 
-/// In a queue that it does not know, `automatic` leaves a possible standby its order for as long as
-/// that endangers no message.
+/// In a queue that it does not know, `automatic` spends one attempt of a message on the order of a
+/// possible standby, and no more, because the queue may have a low delivery limit.
 bool may_cancel_to_requeue(on_close choice, const queue_facts& queue) {
     if (choice == on_close::keep_attempts || queue.has_last_attempt)
         return true;

@@ -15,15 +15,11 @@ struct queue_facts {
     bool is_likely_stream = false;
     bool uses_priorities = false;  ///< the consumer has an x-priority, so its standby may have one
     bool has_free_requeue = false; ///< the broker does not count a nack as an attempt
-    /// A delivery that the program has not seen has lost `tolerated_failure_count` attempts.
+    /// A delivery that the program has not seen may have been returned before.
     bool has_endangered_delivery = false;
-    /// The queue would discard such a delivery if it lost one more.
+    /// The queue would discard an unseen delivery if it lost another attempt.
     bool has_last_attempt = false;
 };
-
-/// How many attempts a message may lose for the sake of an order that nobody has asked for. Five
-/// cost only about 5 s of the ten minutes for which a failing message is retried.
-inline constexpr std::uint64_t tolerated_failure_count = 5;
 
 /// What a close does with the deliveries that the program has not seen.
 enum class unseen_deliveries : std::uint8_t {

@@ -26,8 +26,6 @@ void consumer_core::note_redelivery(const delivery& message) {
     if (has_counted_attempts(message))
         tags_.counted = message.delivery_tag();
     const auto failure_count = message.delivery_count();
-    if (failure_count >= tolerated_failure_count)
-        tags_.failed = message.delivery_tag();
     if (declared_.is_last_attempt(failure_count))
         tags_.last_attempt = message.delivery_tag();
     if (failure_count < warned_failure_count ||
