@@ -31,6 +31,7 @@ set(client_sources
     taskwire/detail/consuming/consumer_opening.cpp
     taskwire/detail/consuming/consumer_warnings.cpp
     taskwire/detail/consuming/declared_queue.cpp
+    taskwire/detail/consuming/executor_work.cpp
     taskwire/detail/consuming/failed_deliveries.cpp
     taskwire/detail/consuming/handler_pool.cpp
     taskwire/detail/consuming/handler_pool_settling.cpp

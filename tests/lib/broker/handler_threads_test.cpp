@@ -129,12 +129,55 @@ TEST_SUITE("handler") {
         is_held.next();
         for (auto& newest_first : gates)
             newest_first.cancel();
-        elsewhere.run();
+        elsewhere.poll();
         go_on.put("");
         take(subscriber.drain(use_future));
         CHECK(take(source.near.read_counters(use_future)).bytes_sent - sent_before <
               count * ack_size);
         CHECK(source.count(source.queue) == 0);
+    }
+
+    TEST_CASE("joining the threads after a drain handles all that has arrived") {
+        constexpr int count = 20;
+        asio::thread_pool threads{1};
+        serving source;
+        source.fill(count);
+        int handled_count = 0;
+        const delivery_function handler = [&](const delivery&) { ++handled_count; };
+        const auto subscriber = source.consume(source.queue, {.prefetch_count = count});
+        synchronise(subscriber, source.queue);
+        auto running = subscriber.run(asio::bind_executor(threads, handler), {}, use_future);
+        auto draining = subscriber.drain(use_future);
+        threads.join();
+        REQUIRE(handled_count == count);
+        take(std::move(draining));
+        take(std::move(running));
+    }
+
+    TEST_CASE("the completion of run can join the threads, also if run is refused") {
+        for (const auto concurrency : {std::uint16_t{1}, std::uint16_t{0}}) {
+            asio::thread_pool threads{1};
+            serving source;
+            const delivery_function handler = [](const delivery&) {};
+            const auto subscriber = source.consume(source.queue);
+            auto joined =
+                subscriber.run(asio::bind_executor(threads, handler), {.concurrency = concurrency},
+                               use_future([&](std::error_code) { threads.join(); }));
+            take(subscriber.drain(use_future));
+            take(std::move(joined));
+        }
+    }
+
+    TEST_CASE("the threads may be destroyed before an idle consumer") {
+        serving source;
+        const delivery_function handler = [](const delivery&) {};
+        const auto subscriber = source.consume(source.queue);
+        auto threads = std::make_unique<asio::thread_pool>(1);
+        auto running = subscriber.run(asio::bind_executor(*threads, handler), {}, use_future);
+        synchronise(subscriber, source.queue);
+        threads.reset();
+        take(subscriber.drain(use_future));
+        take(std::move(running));
     }
 
     TEST_CASE("a delivery is not acknowledged if its executor destroys the unfinished handler") {

@@ -4,6 +4,7 @@
 #include <type_traits>
 
 #include <taskwire/detail/async/initiate.hpp>
+#include <taskwire/detail/consuming/executor_work.hpp>
 #include <taskwire/message.hpp>
 #include <taskwire/run_options.hpp>
 
@@ -35,6 +36,8 @@ class any_handler {
         if constexpr (!unbound<Handler>)
             if (!is_at_home(handler, home))
                 executor_ = asio::get_associated_executor(handler, home);
+        if (executor_)
+            work_ = std::make_shared<executor_work>(executor_);
         target_ = std::make_shared<Handler>(std::move(handler));
     }
 
@@ -49,6 +52,8 @@ class any_handler {
     bool is_coroutine() const { return invoke_ == nullptr; }
     /// Where it must run; empty: on the strand.
     const asio::any_io_executor& executor() const { return executor_; }
+    /// Keeps that executor running from the call of `run` on; null on the strand.
+    const std::shared_ptr<executor_work>& work() const { return work_; }
 
   private:
     template <class Handler>
@@ -89,6 +94,7 @@ class any_handler {
     asio::awaitable<void> (*call_)(void*, const delivery&, response&);
     void (*invoke_)(void*, const delivery&, response&) = nullptr;
     asio::any_io_executor executor_;
+    std::shared_ptr<executor_work> work_;
     bool replies_;
 };
 

@@ -7,6 +7,7 @@
 namespace taskwire::detail {
 
 void remote_handler::open(const any_handler& handler, std::size_t loop_count) {
+    work_ = handler.work();
     waiting_loops_.resize(loop_count);
     ended_.reserve(loop_count);
     const auto resume = [weak = weak_from_this()] {
@@ -20,11 +21,13 @@ void remote_handler::open(const any_handler& handler, std::size_t loop_count) {
 
 void remote_handler::close() {
     calls_->close();
+    work_->finish();
     lifetime_.cancel();
 }
 
 void remote_handler::abandon() {
     calls_->close();
+    work_->finish();
     const auto dropped = std::exchange(waiting_loops_, {});
 }
 

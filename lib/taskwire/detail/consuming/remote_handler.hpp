@@ -25,7 +25,7 @@ class remote_handler : public std::enable_shared_from_this<remote_handler> {
 
     /// The loops have the numbers below `loop_count`.
     void open(const any_handler& handler, std::size_t loop_count);
-    /// The last loop has ended.
+    /// The last loop has ended, so the handler's executor may run out of work.
     void close();
 
     /// False if the call was withdrawn.
@@ -49,6 +49,7 @@ class remote_handler : public std::enable_shared_from_this<remote_handler> {
     asio::steady_timer lifetime_;
     loops<remote_handler> guard_;
     std::shared_ptr<call_queue> calls_;
+    std::shared_ptr<executor_work> work_;
     std::vector<callback<>> waiting_loops_; ///< by number
     std::vector<std::size_t> ended_;
 };
