@@ -189,6 +189,9 @@ class Facts(Probe):
     def test_can_disable_delivery_limit(self):
         self.assert_fact(self.survives_requeues(-1, self.channel.basic_reject, 25))  # beyond the default limit
 
+    def test_discards_at_negative_limit(self):
+        self.assert_fact(not self.survives_requeues(-1, self.channel.basic_reject, 1))
+
     def test_priorities_delay_expiry(self):
         self.declare("work", QUORUM)
         self.publish("work", priority=9)  # keeps the next one from the head until the third has arrived

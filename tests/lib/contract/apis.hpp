@@ -18,6 +18,17 @@ namespace taskwire::test {
 
 inline constexpr publisher_options forgetful{.report_unread_failures = false};
 
+/// Calls a function, and returns the code of the error that it throws, if any.
+template <class Function>
+std::error_code error_in(const Function& function) {
+    try {
+        function();
+    } catch (const error& fault) {
+        return fault.code();
+    }
+    return {};
+}
+
 class asio_api {
   public:
     explicit asio_api(const client_options& options)
@@ -25,6 +36,9 @@ class asio_api {
 
     table server_properties() { return take(client_.server_properties(use_future)); }
     void declare(const spec::queue::declare& method) { take(client_.request(method, use_future)); }
+    std::error_code try_declare(const spec::queue::declare& method) {
+        return error_in([&] { declare(method); });
+    }
     void consume(std::string_view queue, const consumer_options& options) {
         consumer_ = take(client_.open_consumer(queue, options, use_future));
     }
@@ -74,6 +88,9 @@ class blocking_api {
     explicit blocking_api(const client_options& options) : client_(options) {}
 
     void declare(const spec::queue::declare& method) { client_.request(method); }
+    std::error_code try_declare(const spec::queue::declare& method) {
+        return error_in([&] { declare(method); });
+    }
     void consume(std::string_view queue, const consumer_options& options) {
         consumer_ = client_.open_consumer(queue, options);
     }
@@ -118,6 +135,11 @@ class loop_api {
                             .dispatch_count_max = 1}) {}
 
     void declare(const spec::queue::declare& method) { client_.request(method); }
+    std::error_code try_declare(const spec::queue::declare& method) {
+        client_.request(method,
+                        [this](const failure& fault, const auto&) { outcome_ = fault.code; });
+        return await_outcome();
+    }
     void consume(std::string_view queue, const consumer_options& options) {
         consumer_ = client_.consume(queue, options,
                                     [this](delivery message) { arrived_ = std::move(message); });
@@ -162,8 +184,13 @@ class loop_api {
         while (!is_met() && ::poll(&watched, 1, static_cast<int>(silence_max.count())) > 0)
             client_.dispatch();
     }
+    std::error_code await_outcome() {
+        run_until([this] { return outcome_.has_value(); }, patience);
+        return std::exchange(outcome_, std::nullopt).value();
+    }
 
     std::optional<delivery> arrived_;
+    std::optional<std::error_code> outcome_;
     loop_client client_;
     loop_client::consumer_id consumer_;
 };

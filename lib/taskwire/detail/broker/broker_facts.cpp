@@ -48,6 +48,7 @@ broker_facts facts_for(broker_version version) {
     broker_facts facts;
     facts.has_free_requeue = since({4, 3});
     facts.can_disable_delivery_limit = since({4, 0});
+    facts.discards_at_negative_limit = !since({4, 0});
     facts.priorities_delay_expiry = since({4, 0}) && !since({4, 3});
     facts.default_priority = since({4, 3}) ? 4 : 0;
     facts.honours_consumer_timeout = since({4, 3});

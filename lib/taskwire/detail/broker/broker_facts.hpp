@@ -15,9 +15,11 @@ struct broker_facts {
     /// A basic.nack does not count towards the delivery limit.
     /// Source: 4.3.5, rabbit_fifo.erl, return_one/7.
     bool has_free_requeue = false;
-    /// A delivery limit of -1 means no limit. Otherwise it drops a message at its first requeue.
-    /// Source: 4.0.5, rabbit_fifo.erl, update_config/2.
+    /// A delivery limit of -1 means no limit. Source: 4.0.5, rabbit_fifo.erl, update_config/2.
     bool can_disable_delivery_limit = false;
+    /// A negative delivery limit drops a message at its first requeue.
+    /// Source: 3.10, rabbit_fifo.erl, return_one.
+    bool discards_at_negative_limit = false;
     /// Messages with a priority above 4 go first, and only the next message can expire. So messages
     /// of both kinds delay each other's expiry.
     /// Source: 4.0.5, rabbit_fifo.erl, expire_msgs/4; rabbit_fifo_q.erl, next/1.

@@ -9,6 +9,24 @@
 #include <set>
 
 namespace taskwire::detail {
+namespace {
+
+/// Refuses a declaration that this broker accepts, but that would lose messages.
+failure check_declaration(const proto::encoded_method& request, const broker_facts& facts) {
+    if (!facts.discards_at_negative_limit || request.id != spec::queue::declare::id)
+        return {};
+    const auto method = proto::decoded<spec::queue::declare>(request.arguments);
+    if (method.passive || method.arguments.get<std::int64_t>("x-delivery-limit").value_or(0) >= 0)
+        return {};
+    return failure_with(make_error_code(std::errc::operation_not_supported),
+                        "with a negative x-delivery-limit, RabbitMQ 3 would discard a message of "
+                        "queue '" +
+                            std::string{method.queue} +
+                            "' at its first requeue; leave the argument out, since this broker "
+                            "has no default limit");
+}
+
+} // namespace
 
 channel_core::channel_core(std::shared_ptr<session> owner, proto::channel_id id)
     : session_(std::move(owner)), queue_(session_->queue()), id_(id) {}
@@ -35,6 +53,8 @@ void channel_core::request(proto::encoded_method method, operation_id operation,
                            reply_callback done) {
     if (reason_)
         return done(closed_failure(), nullptr);
+    if (const auto refusal = check_declaration(method, session_->facts()))
+        return done(refusal, nullptr);
     session_->request(id_, std::move(method), operation, std::move(done));
 }
 

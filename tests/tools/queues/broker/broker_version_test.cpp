@@ -55,6 +55,7 @@ TEST_CASE("an unknown broker gets no feature of a later RabbitMQ, and no workaro
     const auto facts = describe_broker({});
     CHECK_FALSE(facts.has_free_requeue);
     CHECK_FALSE(facts.can_disable_delivery_limit);
+    CHECK_FALSE(facts.discards_at_negative_limit);
     CHECK_FALSE(facts.honours_consumer_timeout);
     CHECK_FALSE(facts.has_update_secret);
     CHECK_FALSE(facts.priorities_delay_expiry);
