@@ -166,9 +166,11 @@ class consumer {
                           timeout within = {}) const;
 
     /// Takes no more deliveries until `resume`; those that have come can be taken and settled.
+    /// Throws if the client has declared the queue as auto-delete, which a pause could delete.
     void pause(timeout within = {}) const;
     void resume(timeout within = {}) const;
-    /// Replaces `prefetch_count`, also on later connections.
+    /// Replaces `prefetch_count`, also on later connections. For an exclusive consumer it can fail
+    /// like `pause`.
     void set_prefetch(std::uint16_t count, timeout within = {}) const;
     /// Ends deliveries; after those that have come, `next` throws errc::cancelled.
     void cancel(timeout within = {}) const;

@@ -97,9 +97,10 @@ class consumer : public detail::settling<consumer> {
 
     /// Takes no more deliveries until `resume`, also after a lost connection. Those that have come
     /// can still be taken and settled, and `next` goes on waiting. To the broker it is
-    /// basic.cancel: an auto-delete queue ends with its last consumer. If the program has left a
-    /// delivery of a stream unsettled, `resume` reads again from there. Completes with (error) when
-    /// no delivery is on its way.
+    /// basic.cancel, and an auto-delete queue ends with its last consumer. So if the client has
+    /// declared the queue as auto-delete, it fails with std::errc::operation_not_supported, and the
+    /// consumer goes on. If the program has left a delivery of a stream unsettled, `resume` reads
+    /// again from there. Completes with (error) when no delivery is on its way.
     template <class Token = asio::use_awaitable_t<>>
     auto pause(Token&& token = {}) const {
         return aim_for(proto::subscription::aim::rest, std::forward<Token>(token));
@@ -114,7 +115,8 @@ class consumer : public detail::settling<consumer> {
     /// Replaces `prefetch_count`, also on later connections; unsettled deliveries of before do not
     /// count against it. RabbitMQ fixes the prefetch when a consumer begins, so another one begins,
     /// and then this one is cancelled. For a stream or an exclusive consumer it is `pause` and
-    /// `resume`. Completes with (error) when it holds; at once in a pause.
+    /// `resume`, and can fail like `pause`. Completes with (error) when it holds; at once in a
+    /// pause.
     template <class Token = asio::use_awaitable_t<>>
     auto set_prefetch(std::uint16_t count, Token&& token = {}) const {
         return detail::initiate<>(

@@ -85,7 +85,7 @@ struct consumer_options {
     std::chrono::milliseconds consume_again_pause_max{30'000};
     /// The consumer starts paused, and after each `resume` it pauses by itself when
     /// `prefetch_count` deliveries have come. Like a channel, it ends with its connection, even in
-    /// a client. Not for streams or `no_ack`.
+    /// a client. Not for streams, `no_ack`, or the only consumer of an auto-delete queue.
     bool on_demand = false;
     taskwire::on_close on_close = taskwire::on_close::automatic;
     /// An acknowledgement waits up to this long for others, so that one frame covers them all. They

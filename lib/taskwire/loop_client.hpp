@@ -184,7 +184,8 @@ class loop_client {
     /// be settled after its end. During an outage it ends at once, and during a resource alarm
     /// after `drain_timeout`.
     void cancel(consumer_id consumer);
-    /// Like `consumer::pause`. Deliveries that the broker has already sent still arrive.
+    /// Like `consumer::pause`. Deliveries that the broker has already sent still arrive. Without
+    /// `on_done`, the refusal for an auto-delete queue goes to `on_error`.
     void pause(consumer_id consumer, callback<const failure&> on_done = {});
     /// Like `consumer::resume`.
     void resume(consumer_id consumer, callback<const failure&> on_done = {});

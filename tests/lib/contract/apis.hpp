@@ -70,6 +70,12 @@ class asio_api {
     void pause() { take(consumer_.pause(use_future)); }
     void resume() { take(consumer_.resume(use_future)); }
     void set_prefetch(std::uint16_t count) { take(consumer_.set_prefetch(count, use_future)); }
+    std::error_code try_pause() {
+        return error_in([this] { pause(); });
+    }
+    std::error_code try_set_prefetch(std::uint16_t count) {
+        return error_in([&] { set_prefetch(count); });
+    }
     void cancel() { take(consumer_.cancel(use_future)); }
     void close_consumer() { take(consumer_.close(use_future)); }
     void close() { take(client_.close(use_future)); }
@@ -117,6 +123,12 @@ class blocking_api {
     void pause() { consumer_.pause(); }
     void resume() { consumer_.resume(); }
     void set_prefetch(std::uint16_t count) { consumer_.set_prefetch(count); }
+    std::error_code try_pause() {
+        return error_in([this] { pause(); });
+    }
+    std::error_code try_set_prefetch(std::uint16_t count) {
+        return error_in([&] { set_prefetch(count); });
+    }
     void cancel() { consumer_.cancel(); }
     void close_consumer() { consumer_.close(); }
     void close() { client_.close(); }
@@ -168,6 +180,15 @@ class loop_api {
     void pause() { client_.pause(consumer_); }
     void resume() { client_.resume(consumer_); }
     void set_prefetch(std::uint16_t count) { client_.set_prefetch(consumer_, count); }
+    std::error_code try_pause() {
+        client_.pause(consumer_, [this](const failure& fault) { outcome_ = fault.code; });
+        return await_outcome();
+    }
+    std::error_code try_set_prefetch(std::uint16_t count) {
+        client_.set_prefetch(consumer_, count,
+                             [this](const failure& fault) { outcome_ = fault.code; });
+        return await_outcome();
+    }
     void cancel() { client_.cancel(consumer_); }
     /// A consumer of this API has no close of its own.
     void close_consumer() { close(); }

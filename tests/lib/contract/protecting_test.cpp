@@ -20,6 +20,47 @@ TEST_SUITE("contract") {
             program.try_declare({.queue = queue, .passive = true, .arguments = unlimited});
         CHECK((discards ? lookup == reply_code::not_found : !lookup));
     }
+
+    TEST_CASE_TEMPLATE("a call that would delete a declared auto-delete queue is refused", Api,
+                       asio_api, blocking_api, loop_api) {
+        for (const bool is_exclusive : {false, true}) {
+            CAPTURE(is_exclusive);
+            site place;
+            const auto queue = place.declared.emplace_back(place.new_name());
+            Api program{place.broker.options()};
+            REQUIRE(!program.try_declare({.queue = queue, .auto_delete = true}));
+            place.fill(queue, {"0", "1", "2"});
+            program.consume(queue, {.exclusive = is_exclusive});
+            const auto first = next_of(program);
+
+            CHECK(program.try_pause() == std::errc::operation_not_supported);
+            CHECK(!program.try_set_prefetch(1));
+            if (is_exclusive)
+                CHECK(program.try_set_prefetch(2) == std::errc::operation_not_supported);
+            program.ack(first);
+            for (const std::string_view body : {"1", "2"}) {
+                const auto message = next_of(program);
+                CHECK(message.body() == body);
+                program.ack(message);
+            }
+            if (!is_exclusive)
+                CHECK(!program.try_set_prefetch(2));
+        }
+    }
+
+    TEST_CASE("without a callback, a refused pause goes to on_error <loop>") {
+        const site place;
+        std::string report;
+        loop_client program{place.broker.options(), {.on_error = [&](const failure& fault) {
+                                report = describe(fault);
+                                program.close();
+                            }}};
+        const auto queue = place.new_name();
+        program.request(spec::queue::declare{.queue = queue, .auto_delete = true});
+        program.pause(program.consume(queue, {}, [](const delivery&) {}));
+        program.run_for(patience);
+        CHECK(report.find("auto-delete queue '" + queue + "'") != std::string::npos);
+    }
 }
 
 } // namespace

@@ -208,6 +208,7 @@ class consumer_core : public std::enable_shared_from_this<consumer_core> {
 
     proto::subscription_rules rules() const;
     void consume(operation_id operation, close_callback done);
+    bool cancel_may_delete_queue() const;
     void follow_aim();
     void replace();
     void resume();

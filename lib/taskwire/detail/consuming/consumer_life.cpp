@@ -30,6 +30,16 @@ failure cancel_failure(const std::string& queue) {
                             "set on_cancel::consume_again to resubscribe");
 }
 
+failure auto_delete_refusal(std::string_view call, const std::string& queue,
+                            std::string_view remedy) {
+    return failure_with(make_error_code(std::errc::operation_not_supported),
+                        std::string{call} +
+                            " would cancel the consumer, which can delete the "
+                            "auto-delete queue '" +
+                            queue + "' with its messages; " + std::string{remedy} +
+                            ", or declare the queue without auto_delete");
+}
+
 } // namespace
 
 proto::subscription_rules consumer_core::rules() const {
@@ -205,9 +215,17 @@ void consumer_core::end_on_open_channel(errc why) {
     end(why == errc::consumer_cancelled ? cancel_failure(what_.queue) : failure{why});
 }
 
+/// A consumer on demand is cancelled all the time, so its program must keep the queue alive.
+bool consumer_core::cancel_may_delete_queue() const {
+    return declared_.is_auto_delete && !what_.options.on_demand && !life_.wants(aim::end) &&
+           !ended_;
+}
+
 void consumer_core::aim_for(aim next, operation_id operation, close_callback done) {
     if (ended_)
         return done(ended_);
+    if (next == aim::rest && cancel_may_delete_queue())
+        return done(auto_delete_refusal("pause", what_.queue, "stop settling deliveries instead"));
     life_.want(next);
     tags_.seen_at_change = tags_.seen;
     aim_waiters_.add(operation, std::move(done));
@@ -215,7 +233,12 @@ void consumer_core::aim_for(aim next, operation_id operation, close_callback don
 }
 
 void consumer_core::set_prefetch(std::uint16_t count, operation_id operation, close_callback done) {
-    if (!what_.options.no_ack) // else the broker ignores it
+    const bool is_change = !what_.options.no_ack && // else the broker ignores it
+                           count != what_.options.prefetch_count;
+    if (is_change && !may_overlap() && cancel_may_delete_queue())
+        return done(auto_delete_refusal("set_prefetch", what_.queue,
+                                        "open the consumer without the option exclusive"));
+    if (is_change)
         what_.options.prefetch_count = count;
     aim_for(life_.wants(aim::rest) ? aim::rest : aim::consume, operation, std::move(done));
 }

@@ -15,6 +15,7 @@ declared_queue::declared_queue(const proto::topology& topology, std::string_view
     may_be_quorum = method->durable && !method->exclusive && !method->auto_delete &&
                     arguments.get<std::string_view>("x-queue-type").value_or("quorum") == "quorum";
     may_be_stream = !topology.is_declared_as_non_stream(name);
+    is_auto_delete = method->auto_delete;
     has_single_active_consumer = arguments.get<bool>("x-single-active-consumer").value_or(false);
     has_dead_letter_exchange = arguments.find("x-dead-letter-exchange").has_value();
     delivery_limit = arguments.get<std::int64_t>("x-delivery-limit");

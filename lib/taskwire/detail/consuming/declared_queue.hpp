@@ -25,6 +25,7 @@ struct declared_queue {
     bool is_known = false;
     bool may_be_quorum = true; ///< also without a type, since the virtual host has a default
     bool may_be_stream = true;
+    bool is_auto_delete = false;
     bool has_single_active_consumer = false;
     bool has_dead_letter_exchange = false;
     std::optional<std::int64_t> delivery_limit; ///< a negative one removes the limit

@@ -81,8 +81,11 @@ struct loop_client::state {
     template <class Operation, class Argument>
     void change_consumer(consumer_id consumer, Operation operation, Argument argument,
                          callback<const failure&> on_done) {
-        if (!on_done) // a change fails only if its consumer ends, which `on_end` reports
-            on_done = [](const failure&) {};
+        if (!on_done) // other failures come with the consumer's end, which `on_end` reports
+            on_done = [this](const failure& fault) {
+                if (fault.code == std::errc::operation_not_supported)
+                    report(spec::basic::cancel::name, fault);
+            };
         const auto change = [=](detail::consumer_core& target, detail::close_callback done) {
             (target.*operation)(argument, 0, std::move(done));
         };
