@@ -24,7 +24,10 @@ std::string_view name_of(detail::name_tag, on_cancel value);
 
 /// What a consumer does when more deliveries wait for `next` than may.
 enum class on_overflow {
-    close_channel, ///< they are delivered again; with `no_ack` those on their way are lost
+    /// They are delivered again. A `no_ack` consumer is cancelled instead: `next` returns all that
+    /// the broker has sent, and then fails with std::errc::no_buffer_space. Only if further
+    /// `delivery_bytes_max` arrive meanwhile, and at least 64 MiB, it closes and loses the rest.
+    close_channel,
     /// The connection reads nothing meanwhile: the broker has to wait. RabbitMQ does so for 30 s.
     /// Replies and confirms wait, too, even that of `cancel`: use a connection of its own, and take
     /// deliveries until `next` fails.

@@ -214,6 +214,35 @@ TEST_SUITE("consumer") {
               "more than delivery_bytes_max (100) bytes of deliveries waited to be taken");
     }
 
+    TEST_CASE("no_ack: an overflow cancels, and fails after all that the broker has sent") {
+        consuming with{{.no_ack = true, .delivery_count_max = 3}};
+        for (std::uint64_t tag = 1; tag <= 4; ++tag)
+            with.deliver(tag, "x");
+        with.far.expect<b::cancel>();
+        with.deliver(5, "x");
+        with.far.send(1, b::cancel_ok{"ctag-1"});
+        with.expect_nothing_else();
+        for (std::uint64_t tag = 1; tag <= 5; ++tag)
+            CHECK(take(with.from.next(use_future)).delivery_tag() == tag);
+        const auto what = failure_of(with.from.next(use_future));
+        CHECK(what.code() == std::errc::no_buffer_space);
+        CHECK(what.reason()->text ==
+              "more than delivery_count_max (3) deliveries waited to be taken");
+    }
+
+    TEST_CASE("no_ack: an overflow during the program's own cancel is no failure") {
+        consuming with{{.no_ack = true, .delivery_count_max = 1}};
+        auto cancelling = with.from.cancel(use_future);
+        with.far.expect<b::cancel>();
+        for (std::uint64_t tag = 1; tag <= 3; ++tag)
+            with.deliver(tag, "x");
+        with.far.send(1, b::cancel_ok{"ctag-1"});
+        take(std::move(cancelling));
+        for (std::uint64_t tag = 1; tag <= 3; ++tag)
+            CHECK(take(with.from.next(use_future)).delivery_tag() == tag);
+        CHECK(failure_of(with.from.next(use_future)).code() == errc::cancelled);
+    }
+
     TEST_CASE("stop_reading: the server has to wait, and nothing is lost") {
         consuming with{
             {.no_ack = true, .delivery_count_max = 100, .on_overflow = on_overflow::stop_reading}};

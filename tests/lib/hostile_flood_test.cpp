@@ -100,6 +100,20 @@ TEST_SUITE("hostile-flood") {
         CHECK(memory.bytes() < memory_max);
     }
 
+    TEST_CASE(
+        "a server that ignores the cancel of an overflowing no_ack consumer costs its channel") {
+        trusting with{{.no_ack = true, .delivery_bytes_max = mebi}};
+        const std::string task(100 * kibi, 'x');
+        const peak_growth memory;
+        for (std::uint64_t tag = 1; tag <= 1'200; ++tag)
+            with.far.send_bytes(delivery_of(tag, task));
+        with.far.expect<b::cancel>();
+        with.far.expect<ch::close>();
+        with.far.send(1, ch::close_ok{});
+        with.expect_healthy();
+        CHECK(memory.bytes() < 96 * mebi);
+    }
+
     TEST_CASE("a body for which there is no memory ends the connection, and all are told") {
         auto options = options_for(0);
         options.protocol.handshake_timeout = 60s; // no old timer may end them

@@ -153,11 +153,15 @@ class loop_api {
         return await_outcome();
     }
     void consume(std::string_view queue, const consumer_options& options) {
-        consumer_ = client_.consume(queue, options,
-                                    [this](delivery message) { arrived_ = std::move(message); });
+        consumer_ = client_.consume(
+            queue, options, [this](delivery message) { arrived_ = std::move(message); },
+            [this](const failure& reason) { end_ = reason; });
     }
+    /// Like the other APIs, it throws if the consumer has failed.
     std::optional<delivery> next_within(std::chrono::milliseconds time) {
-        run_until([this] { return arrived_.has_value(); }, time);
+        run_until([this] { return arrived_ || end_; }, time);
+        if (!arrived_ && end_)
+            throw error{end_};
         return std::exchange(arrived_, std::nullopt);
     }
     delivery get(std::string_view queue) {
@@ -212,6 +216,7 @@ class loop_api {
 
     std::optional<delivery> arrived_;
     std::optional<std::error_code> outcome_;
+    failure end_; ///< of the consumer
     loop_client client_;
     loop_client::consumer_id consumer_;
 };

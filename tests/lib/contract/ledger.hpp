@@ -57,10 +57,14 @@ class message_ledger : public site {
             second_consumer_ = client.open_consumer(queue_);
             take(second_consumer_);
         }
+        add_messages(message_count);
+    }
+
+    void add_messages(int count) {
         const blocking::batch messages{publisher};
-        for (int number = 0; number < message_count; ++number)
+        for (; count > 0; --count)
             messages.publish({.routing_key = queue_}, {},
-                             *unhandled_.insert(std::to_string(number)).first);
+                             *unhandled_.insert(std::to_string(added_count_++)).first);
         REQUIRE(messages.wait().empty());
     }
 
@@ -117,6 +121,7 @@ class message_ledger : public site {
     bool merges_acks_;
     blocking::consumer second_consumer_;
     std::set<std::string> unhandled_;
+    int added_count_ = 0;
 };
 
 template <class Api>

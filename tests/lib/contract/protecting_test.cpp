@@ -48,6 +48,25 @@ TEST_SUITE("contract") {
         }
     }
 
+    TEST_CASE_TEMPLATE("the overflow of a no_ack consumer loses no message", Api, asio_api,
+                       blocking_api, loop_api) {
+        for (const std::string queue_type : {"classic", "quorum"}) {
+            CAPTURE(queue_type);
+            message_ledger ledger{{.queue_type = queue_type}, 0};
+            Api program{ledger.program_options()};
+            program.consume(ledger.queue(), {.no_ack = true, .delivery_count_max = 5});
+            REQUIRE(!program.try_declare(ledger.declaration())); // so it is subscribed
+            ledger.add_messages(1'000);
+            ledger.await_consumer_end();
+            CHECK(error_in([&] {
+                      for (;;)
+                          ledger.note_handled(next_of(program));
+                  }) == std::errc::no_buffer_space);
+            program.close();
+            ledger.judge();
+        }
+    }
+
     TEST_CASE("without a callback, a refused pause goes to on_error <loop>") {
         const site place;
         std::string report;

@@ -73,14 +73,11 @@ TEST_CASE_FIXTURE(scripted_loop, "a stalled loop gets no delivery that the broke
 TEST_CASE_FIXTURE(scripted_loop,
                   "the limit on buffered deliveries holds while the loop is stalled") {
     connect();
-    SUBCASE("with no_ack") {
-        consume({.no_ack = true, .delivery_count_max = 500});
-    }
-    SUBCASE("without a prefetch") {
+    SUBCASE("by number") {
         consume({.prefetch_count = 0, .delivery_count_max = 500});
     }
     SUBCASE("by size") {
-        consume({.no_ack = true, .delivery_bytes_max = 1'000});
+        consume({.prefetch_count = 0, .delivery_bytes_max = 1'000});
     }
     accept_consumer();
     for (std::uint64_t tag = 1; tag <= 500 + 128 + 1; ++tag)

@@ -11,6 +11,11 @@
 namespace taskwire::detail {
 namespace {
 
+/// The least room for the deliveries that cross the cancel after an overflow. Units: bytes.
+constexpr std::size_t overflow_reserve_min = std::size_t{64} << 20U;
+/// About what a delivery occupies besides its own bytes.
+constexpr std::size_t delivery_overhead = 256;
+
 bool is_multiple(const spec::basic::reject& /*settlement*/) {
     return false;
 }
@@ -150,13 +155,14 @@ void consumer_core::on_delivery(const proto::event::delivery& arrived) {
     if (calls_)
         return calls_->on_reply(std::move(message));
     const bool is_paced = what_.options.on_overflow == on_overflow::stop_reading;
-    if (!is_paced && ready_.size() >= what_.options.delivery_count_max)
-        return overflow("delivery_count_max (" + std::to_string(what_.options.delivery_count_max) +
-                        ")");
-    if (!is_paced && !ready_.empty() &&
-        ready_bytes_ + message.size() > what_.options.delivery_bytes_max)
-        return overflow("delivery_bytes_max (" + std::to_string(what_.options.delivery_bytes_max) +
-                        ") bytes of");
+    const bool is_too_many = ready_.size() >= what_.options.delivery_count_max;
+    const bool is_too_large =
+        !ready_.empty() && ready_bytes_ + message.size() > what_.options.delivery_bytes_max;
+    if (!is_paced && (is_too_many || is_too_large)) [[unlikely]] {
+        overflow(is_too_many, message.size());
+        if (ended_)
+            return;
+    }
     ready_bytes_ += message.size();
     ready_.extend() = std::move(message);
     if (is_paced)
@@ -179,13 +185,30 @@ void consumer_core::let_input_go() {
         channel_->owner().hold_input_up(false);
 }
 
-/// The broker sends faster than deliveries are taken: closes the channel to bound the memory.
-void consumer_core::overflow(std::string_view limit) {
-    close_reason why{errc::channel_closed,
-                     "more than " + std::string{limit} + " deliveries waited to be taken", false,
-                     spec::basic::deliver::id};
-    end({why.code, std::make_shared<const close_reason>(std::move(why))});
-    channel_->owner().close_channel(channel_->id());
+/// The broker sends faster than deliveries are taken, so the consumer ends. A close returns its
+/// deliveries, but with `no_ack` it would lose those on their way. Such a consumer is cancelled
+/// instead, and closes only if more cross the cancel than its reserve holds.
+void consumer_core::overflow(bool is_too_many, std::size_t delivery_size) {
+    const consumer_options& limits = options();
+    const auto failure_for = [&](std::error_code code) {
+        const auto limit =
+            is_too_many
+                ? "delivery_count_max (" + std::to_string(limits.delivery_count_max) + ")"
+                : "delivery_bytes_max (" + std::to_string(limits.delivery_bytes_max) + ") bytes of";
+        close_reason why{code, "more than " + limit + " deliveries waited to be taken", false,
+                         spec::basic::deliver::id};
+        return failure{code, std::make_shared<const close_reason>(std::move(why))};
+    };
+    if (!limits.no_ack ||
+        overflow_bytes_ > std::max(limits.delivery_bytes_max, overflow_reserve_min)) {
+        end(failure_for(errc::channel_closed));
+        return channel_->owner().close_channel(channel_->id());
+    }
+    overflow_bytes_ += delivery_size + delivery_overhead;
+    if (life_.wants(aim::end))
+        return;
+    overflow_ = failure_for(make_error_code(std::errc::no_buffer_space));
+    stop(0, [](const failure&) {});
 }
 
 /// Drops the waiting deliveries that the broker has taken back.
@@ -210,6 +233,8 @@ void consumer_core::notify_pool() const {
 }
 
 void consumer_core::end(failure why) {
+    if (overflow_ && why.code == errc::cancelled)
+        why = overflow_;
     const bool has_close_reason = ended_.reason && ended_.code != errc::consumer_cancelled;
     if (!ended_ || (channel_ && channel_->reason() && !has_close_reason))
         ended_ = std::move(why);

@@ -221,7 +221,7 @@ class consumer_core : public std::enable_shared_from_this<consumer_core> {
     void note_declaration();
     void drop_stale_deliveries();
     void leave_keeper();
-    void overflow(std::string_view limit);
+    void overflow(bool is_too_many, std::size_t delivery_size);
     void pace();
     void let_input_go();
 
@@ -253,7 +253,9 @@ class consumer_core : public std::enable_shared_from_this<consumer_core> {
     proto::stream_position position_;
     proto::ring<delivery> ready_;
     std::size_t ready_bytes_ = 0;
-    bool holds_input_up_ = false; ///< of its connection, until enough was taken
+    failure overflow_;               ///< what it ends with, if an overflow has cancelled it
+    std::size_t overflow_bytes_ = 0; ///< of the deliveries that it has kept beyond its limits
+    bool holds_input_up_ = false;    ///< of its connection, until enough was taken
     waiters<delivery> waiters_;
     waiters<> aim_waiters_; ///< of pause, resume and set_prefetch
     waiters<> stop_waiters_;
