@@ -67,11 +67,13 @@ set(client_sources
 set(task_format_sources
     taskwire/detail/task_format/delay.cpp
     taskwire/detail/task_format/message_builder.cpp
+    taskwire/detail/task_format/message_copy.cpp
     taskwire/detail/task_format/message_id.cpp
     taskwire/detail/task_format/postponement.cpp
     taskwire/detail/task_format/property_builder.cpp
     taskwire/detail/task_format/queue_plan.cpp
     taskwire/detail/task_format/reply.cpp
+    taskwire/detail/task_format/task_copy.cpp
 )
 set(blocking_sources
     taskwire/blocking.cpp

@@ -27,8 +27,7 @@ taskwire_add_folder(common/encoding
     USES taskwire::client taskwire_fmt nlohmann_json::nlohmann_json OpenSSL::Crypto)
 target_include_directories(taskwire_tools_encoding SYSTEM PRIVATE ${TASKWIRE_UTFCPP_INCLUDE_DIR})
 taskwire_add_folder(common/task_format
-    SOURCES message_copy.cpp roll_call.cpp task_copy.cpp task_line.cpp task_parser.cpp
-        task_selection.cpp trace_context.cpp
+    SOURCES roll_call.cpp task_line.cpp task_parser.cpp task_selection.cpp trace_context.cpp
     USES taskwire_tools_encoding)
 taskwire_add_folder(common/io
     SOURCES descriptor.cpp end_signals.cpp output.cpp

@@ -3,7 +3,6 @@
 #include <common/encoding/table_json.hpp>
 #include <common/encoding/text.hpp>
 #include <common/task_format/format.hpp>
-#include <common/task_format/message_copy.hpp>
 #include <common/task_format/task_line.hpp>
 #include <common/task_format/task_parser.hpp>
 #include <common/task_format/task_selection.hpp>

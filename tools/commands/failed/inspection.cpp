@@ -5,7 +5,6 @@
 #include <common/cli/suggested_command.hpp>
 #include <common/io/confirmation.hpp>
 #include <common/task_format/format.hpp>
-#include <common/task_format/task_copy.hpp>
 #include <common/task_format/task_parser.hpp>
 #include <common/units/number.hpp>
 #include <queues/admin/work_queue_pass.hpp>

@@ -1,7 +1,7 @@
 #pragma once
 
 #include <commands/worker/scheduler/task_facts.hpp>
-#include <common/task_format/task_copy.hpp>
+#include <common/task_format/format.hpp>
 #include <common/task_format/task_parser.hpp>
 
 #include <taskwire/message.hpp>

@@ -7,7 +7,6 @@
 #include <common/input/original_values.hpp>
 #include <common/input/task_times.hpp>
 #include <common/task_format/format.hpp>
-#include <common/task_format/message_copy.hpp>
 #include <common/task_format/task_line.hpp>
 #include <common/units/duration.hpp>
 

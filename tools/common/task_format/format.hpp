@@ -7,9 +7,10 @@
 #include <taskwire/detail/task_format/message_id.hpp>
 #include <taskwire/detail/task_format/queue_plan.hpp>
 #include <taskwire/detail/task_format/reply.hpp>
+#include <taskwire/detail/task_format/task_copy.hpp>
 
-/// The part of the task format that the tools share with the library's `work_queue`: names, queue
-/// arguments, delays, new tasks and replies.
+/// The part of the task format that the tools share with the library: names, queue arguments,
+/// delays, new tasks, copies and replies.
 namespace taskwire::tools {
 
 using namespace taskwire::detail::task_format;

@@ -4,7 +4,7 @@
 #include <common/encoding/json_text.hpp>
 #include <common/encoding/table_json.hpp>
 #include <common/encoding/text.hpp>
-#include <common/task_format/message_copy.hpp>
+#include <common/task_format/format.hpp>
 
 #include <optional>
 #include <type_traits>

@@ -6,7 +6,6 @@
 
 #include <algorithm>
 #include <charconv>
-#include <limits>
 #include <utility>
 
 namespace taskwire::tools {
@@ -38,13 +37,6 @@ array_view array_in(table_view fields, std::string_view name) {
 std::optional<table_view> last_death(table_view headers) {
     const array_view deaths = array_in(headers, broker_headers::death);
     return deaths.empty() ? std::nullopt : (*deaths.begin()).as_table();
-}
-
-std::uint64_t count_in(table_view headers, std::string_view name) {
-    const auto found = headers.find(name);
-    const auto count = found ? found->as_integer() : std::nullopt;
-    constexpr std::int64_t count_max = std::numeric_limits<std::int32_t>::max();
-    return static_cast<std::uint64_t>(std::clamp<std::int64_t>(count.value_or(0), 0, count_max));
 }
 
 std::optional<field_value> header_of(const delivery& task, std::string_view name) {
@@ -112,10 +104,6 @@ bool has_task_header(const delivery& task) {
     return false;
 }
 
-std::uint64_t attempt_of(const spec::basic::properties& properties) {
-    return count_in(properties.headers.value_or(table_view{}), attempt_header) + 1;
-}
-
 crash_marks crash_marks_of(const delivery& task) {
     const table_view headers = task.headers();
     crash_marks marks{.is_redelivered = task.redelivered(),
@@ -138,12 +126,6 @@ std::string_view lease_of(const delivery& task) {
 
 std::uint64_t lease_turn_of(const delivery& task) {
     return count_in(task.headers(), lease_turn_header);
-}
-
-task_origin origin_of(const delivery& task) {
-    if (auto noted = noted_origin_of(task); noted && task.exchange().empty())
-        return *std::move(noted);
-    return {std::string(task.exchange()), std::string(task.routing_key())};
 }
 
 delay_left delay_of(const delivery& task, std::chrono::system_clock::time_point now) {
@@ -244,13 +226,6 @@ std::vector<std::string> noted_source_queues_of(const delivery& task) {
         if (const auto name = entry.as_string())
             queues.emplace_back(*name);
     return queues;
-}
-
-std::optional<task_origin> noted_origin_of(const delivery& task) {
-    const table_view headers = task.headers();
-    if (!headers.find(exchange_header) || !headers.find(routing_key_header))
-        return std::nullopt;
-    return task_origin{text_in(headers, exchange_header), text_in(headers, routing_key_header)};
 }
 
 std::string source_queue_of(const delivery& task) {

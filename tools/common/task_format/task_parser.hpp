@@ -2,7 +2,6 @@
 
 #include <common/task_format/crash_marks.hpp>
 #include <common/task_format/format.hpp>
-#include <common/task_format/task_copy.hpp>
 
 #include <taskwire/message.hpp>
 
@@ -20,10 +19,6 @@ namespace taskwire::tools {
 /// True if the task has any `task-*` header.
 bool has_task_header(const delivery& task);
 
-/// The number of this attempt: one more than the number of failed attempts. A crash does not count
-/// as an attempt, so the run after it has the same number.
-std::uint64_t attempt_of(const spec::basic::properties& properties);
-
 /// A quorum queue counts crashes in `x-delivery-count` and `x-acquired-count`. Both counts restart
 /// at 0 for a copy of the task, so a copy carries the earlier crashes in `task-crashes`.
 crash_marks crash_marks_of(const delivery& task);
@@ -35,9 +30,6 @@ bool is_redelivered(const delivery& task);
 std::string_view lease_of(const delivery& task);
 /// The `task-lease-turn` of a task's copy in a lease queue, which grows with each renewal.
 std::uint64_t lease_turn_of(const delivery& task);
-
-/// Where the task was first published.
-task_origin origin_of(const delivery& task);
 
 /// How long the task must still wait.
 delay_left delay_of(const delivery& task, std::chrono::system_clock::time_point now);
@@ -94,8 +86,6 @@ std::vector<death_record> deaths_of(const delivery& task);
 
 /// What a copy has saved in source_queues_header.
 std::vector<std::string> noted_source_queues_of(const delivery& task);
-/// What a copy has saved in exchange_header and routing_key_header.
-std::optional<task_origin> noted_origin_of(const delivery& task);
 
 /// The queue in which the task failed; "" if no worker recorded it. Several work queues can share
 /// one failed queue.

@@ -1,6 +1,6 @@
 #include <queues/admin/work_queue_pass.hpp>
 
-#include <common/task_format/task_copy.hpp>
+#include <common/task_format/format.hpp>
 #include <common/task_format/task_parser.hpp>
 #include <common/units/number.hpp>
 #include <queues/broker/queue_traits.hpp>

@@ -2,7 +2,7 @@
 
 #include <common/io/async_mutex.hpp>
 #include <common/io/wake_up.hpp>
-#include <common/task_format/message_copy.hpp>
+#include <common/task_format/format.hpp>
 #include <queues/broker/connection_pool.hpp>
 #include <queues/broker/timed_declare.hpp>
 

@@ -1,6 +1,6 @@
 #pragma once
 
-#include <common/task_format/message_copy.hpp>
+#include <common/task_format/format.hpp>
 #include <queues/broker/control_channel.hpp>
 
 #include <taskwire/message.hpp>

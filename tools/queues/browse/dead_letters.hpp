@@ -1,6 +1,6 @@
 #pragma once
 
-#include <common/task_format/task_copy.hpp>
+#include <common/task_format/format.hpp>
 
 #include <taskwire/message.hpp>
 

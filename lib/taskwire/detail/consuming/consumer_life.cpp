@@ -4,18 +4,12 @@
 #include <taskwire/detail/consuming/rpc_core.hpp>
 #include <taskwire/detail/session/channel_core.hpp>
 #include <taskwire/detail/session/session.hpp>
+#include <taskwire/detail/task_format/truncate.hpp>
 
 namespace taskwire::detail {
 namespace {
 
 constexpr std::size_t consumer_tag_size_max = 255;
-
-/// At most `size` bytes of a text, without a part of a UTF-8 character.
-std::string_view cut_at_character(std::string_view text, std::size_t size) {
-    while (size > 0 && size < text.size() && (static_cast<unsigned char>(text[size]) >> 6U) == 2)
-        --size;
-    return text.substr(0, size);
-}
 
 timestamp present_time() {
     const auto now = std::chrono::floor<std::chrono::seconds>(std::chrono::system_clock::now());

@@ -1,4 +1,4 @@
-#include <common/task_format/task_copy.hpp>
+#include <common/task_format/format.hpp>
 
 #include <doctest/doctest.h>
 

@@ -2,7 +2,7 @@
 
 #include <commands/worker/scheduler/outbox.hpp>
 #include <common/console/reporter.hpp>
-#include <common/task_format/task_copy.hpp>
+#include <common/task_format/format.hpp>
 #include <queues/broker/advice.hpp>
 #include <queues/broker/control_channel.hpp>
 #include <queues/broker/high_priority_retries.hpp>

@@ -3,7 +3,6 @@
 #include <commands/worker/scheduler/leases.hpp>
 #include <common/console/reporter.hpp>
 #include <common/task_format/format.hpp>
-#include <common/task_format/task_copy.hpp>
 #include <queues/broker/control_channel.hpp>
 
 #include <taskwire/message.hpp>

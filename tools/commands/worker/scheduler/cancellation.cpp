@@ -1,7 +1,7 @@
 // What the scheduler does with tasks that an operator cancels.
 #include <commands/worker/scheduler/scheduler.hpp>
 
-#include <common/task_format/task_copy.hpp>
+#include <common/task_format/format.hpp>
 
 #include <utility>
 

@@ -1,7 +1,8 @@
 #pragma once
 
-#include <common/task_format/format.hpp>
-#include <common/task_format/message_copy.hpp>
+#include <taskwire/detail/task_format/delay.hpp>
+#include <taskwire/detail/task_format/message_copy.hpp>
+#include <taskwire/message.hpp>
 
 #include <chrono>
 #include <cstdint>
@@ -9,13 +10,24 @@
 #include <string>
 #include <string_view>
 
-namespace taskwire::tools {
+namespace taskwire::detail::task_format {
 
 /// Where a task was first published. Its copies arrive through the default exchange.
 struct task_origin {
     std::string exchange = {};
     std::string routing_key = {};
 };
+
+/// Where the task was first published.
+task_origin origin_of(const delivery& task);
+/// What a copy has saved in exchange_header and routing_key_header.
+std::optional<task_origin> noted_origin_of(const delivery& task);
+
+/// A counter among a task's headers, or 0 if it is absent or invalid.
+std::uint64_t count_in(table_view headers, std::string_view name);
+/// The number of this attempt: one more than the number of failed attempts. A crash does not count
+/// as an attempt, so the run after it has the same number.
+std::uint64_t attempt_of(const spec::basic::properties& properties);
 
 /// The error of a task that `taskwire cancel` has moved to the failed queue.
 inline constexpr std::string_view cancelled_error = "cancelled";
@@ -92,4 +104,4 @@ class task_copy {
     int shrink_count_ = 0;
 };
 
-} // namespace taskwire::tools
+} // namespace taskwire::detail::task_format

@@ -1,15 +1,15 @@
-#include <common/task_format/message_copy.hpp>
+#include <taskwire/detail/task_format/message_copy.hpp>
 
-#include <common/task_format/format.hpp>
+#include <taskwire/detail/task_format/headers.hpp>
+#include <taskwire/detail/task_format/message_id.hpp>
+#include <taskwire/message.hpp>
 
 #include <algorithm>
 #include <array>
 
-namespace taskwire::tools {
+namespace taskwire::detail::task_format {
 
 namespace {
-
-constexpr std::uint8_t persistent = 2;
 
 constexpr std::array<std::string_view, 4> dropped_prefixes{
     broker_headers::death, broker_headers::first_death_prefix, broker_headers::last_death_prefix,
@@ -49,7 +49,7 @@ message_copy::message_copy(const spec::basic::properties& original, std::string_
     scalars_.message_id = id;
     if (texts_.message_id.empty())
         scalars_.message_id.reset();
-    scalars_.delivery_mode = persistent;
+    scalars_.delivery_mode = delivery_mode::persistent;
     if (original.user_id != login)
         scalars_.user_id.reset();
     for (const auto& [name, value] : original.headers.value_or(table_view{}))
@@ -89,4 +89,4 @@ void append_if_absent(table& to, std::string_view name, const table_value& value
         to.append(name, value);
 }
 
-} // namespace taskwire::tools
+} // namespace taskwire::detail::task_format

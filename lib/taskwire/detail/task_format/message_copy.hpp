@@ -1,7 +1,5 @@
 #pragma once
 
-#include <common/task_format/format.hpp>
-
 #include <taskwire/spec.gen.hpp>
 #include <taskwire/table.hpp>
 
@@ -10,7 +8,7 @@
 #include <string>
 #include <string_view>
 
-namespace taskwire::tools {
+namespace taskwire::detail::task_format {
 
 /// A copy of a message's properties, to publish to another queue or to the tail of the same one.
 /// The copy is persistent and has an id. It omits whatever would take effect again or no longer be
@@ -56,4 +54,4 @@ void forget_attempts(table& headers);
 /// Adds a field unless there is one of that name.
 void append_if_absent(table& to, std::string_view name, const table_value& value);
 
-} // namespace taskwire::tools
+} // namespace taskwire::detail::task_format

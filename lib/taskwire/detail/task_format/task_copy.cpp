@@ -1,15 +1,16 @@
-#include <common/task_format/task_copy.hpp>
+#include <taskwire/detail/task_format/task_copy.hpp>
 
-#include <common/encoding/text.hpp>
-#include <common/task_format/format.hpp>
-
-#include <fmt/chrono.h>
+#include <taskwire/detail/task_format/headers.hpp>
+#include <taskwire/detail/task_format/message_id.hpp>
+#include <taskwire/detail/task_format/truncate.hpp>
 
 #include <algorithm>
+#include <array>
 #include <charconv>
+#include <cstdio>
 #include <limits>
 
-namespace taskwire::tools {
+namespace taskwire::detail::task_format {
 
 namespace {
 
@@ -28,13 +29,54 @@ std::int64_t to_signed(std::uint64_t count) {
 
 /// A message's remaining time to live, ignoring the unknown time that it spent in queues. The
 /// result is at least 1 ms: at 0 the broker drops the message unless a consumer is waiting.
-std::chrono::milliseconds shorten(std::string_view expiration, std::chrono::milliseconds by) {
+std::chrono::milliseconds shorten(std::string_view expiration, std::chrono::milliseconds elapsed) {
     std::int64_t ms = 0;
     std::from_chars(expiration.data(), expiration.data() + expiration.size(), ms);
-    return std::chrono::milliseconds{std::max<std::int64_t>(ms - by.count(), 1)};
+    return std::chrono::milliseconds{std::max<std::int64_t>(ms - elapsed.count(), 1)};
+}
+
+/// As in 2027-03-28T01:00:00Z. *Units*: seconds since 1970.
+std::string utc_text(std::uint64_t time_s) {
+    using namespace std::chrono;
+    const sys_seconds instant{seconds{to_signed(time_s)}};
+    const year_month_day date{floor<days>(instant)};
+    const hh_mm_ss clock{instant - floor<days>(instant)};
+    std::array<char, 80> text{};
+    (void)std::snprintf(text.data(), text.size(), "%04d-%02u-%02uT%02d:%02d:%02dZ", int{date.year()},
+                  unsigned{date.month()}, unsigned{date.day()},
+                  static_cast<int>(clock.hours().count()), static_cast<int>(clock.minutes().count()),
+                  static_cast<int>(clock.seconds().count()));
+    return text.data();
 }
 
 } // namespace
+
+task_origin origin_of(const delivery& task) {
+    if (auto noted = noted_origin_of(task); noted && task.exchange().empty())
+        return *std::move(noted);
+    return {std::string(task.exchange()), std::string(task.routing_key())};
+}
+
+std::optional<task_origin> noted_origin_of(const delivery& task) {
+    const table_view headers = task.headers();
+    const auto exchange = headers.find(exchange_header);
+    const auto routing_key = headers.find(routing_key_header);
+    if (!exchange || !routing_key)
+        return std::nullopt;
+    return task_origin{std::string(exchange->as_string().value_or("")),
+                       std::string(routing_key->as_string().value_or(""))};
+}
+
+std::uint64_t count_in(table_view headers, std::string_view name) {
+    const auto found = headers.find(name);
+    const auto count = found ? found->as_integer() : std::nullopt;
+    constexpr std::int64_t count_max = std::numeric_limits<std::int32_t>::max();
+    return static_cast<std::uint64_t>(std::clamp<std::int64_t>(count.value_or(0), 0, count_max));
+}
+
+std::uint64_t attempt_of(const spec::basic::properties& properties) {
+    return count_in(properties.headers.value_or(table_view{}), attempt_header) + 1;
+}
 
 task_copy::task_copy(const spec::basic::properties& original, const failure_note& note,
                      std::string_view id, std::string_view login)
@@ -70,9 +112,9 @@ void task_copy::add_history(const failure_note& note) {
     table& headers = copy_.headers();
     const auto found = headers.find(history_header);
     std::string lines(found ? found->as_string().value_or("") : "");
-    lines += fmt::format("{:%FT%TZ} {} attempt {}: {}\n",
-                         fmt::gmtime(static_cast<std::time_t>(note.failed_at_s)), note.host,
-                         note.attempt, shortened(note.error, history_error_size_max));
+    lines += utc_text(note.failed_at_s) + " " + note.host + " attempt " +
+             std::to_string(note.attempt) + ": ";
+    lines.append(cut_at_character(note.error, history_error_size_max)).append("\n");
     auto count = static_cast<std::size_t>(std::count(lines.begin(), lines.end(), '\n'));
     std::size_t first_kept = 0;
     for (; count > history_count_max; --count)
@@ -149,4 +191,4 @@ void task_copy::put_on_lease(std::string_view queue, std::uint64_t turn) {
     copy_.headers().append(lease_turn_header, to_signed(turn));
 }
 
-} // namespace taskwire::tools
+} // namespace taskwire::detail::task_format
