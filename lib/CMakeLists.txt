@@ -29,13 +29,20 @@ set(client_sources
     taskwire/detail/consuming/consumer_ending.cpp
     taskwire/detail/consuming/consumer_life.cpp
     taskwire/detail/consuming/consumer_opening.cpp
+    taskwire/detail/consuming/consumer_saving.cpp
     taskwire/detail/consuming/consumer_warnings.cpp
     taskwire/detail/consuming/declared_queue.cpp
+    taskwire/detail/consuming/delivery_saver.cpp
+    taskwire/detail/consuming/delivery_saver_closing.cpp
     taskwire/detail/consuming/executor_work.cpp
     taskwire/detail/consuming/failed_deliveries.cpp
+    taskwire/detail/consuming/failed_queue_writer.cpp
     taskwire/detail/consuming/handler_pool.cpp
     taskwire/detail/consuming/handler_pool_settling.cpp
+    taskwire/detail/consuming/limit_watch.cpp
     taskwire/detail/consuming/remote_handler.cpp
+    taskwire/detail/consuming/requeue_schedule.cpp
+    taskwire/detail/consuming/retry_plan.cpp
     taskwire/detail/consuming/rpc_core.cpp
     taskwire/detail/consuming/rpc_reply.cpp
     taskwire/detail/publishing/confirm_watch.cpp
@@ -47,6 +54,7 @@ set(client_sources
     taskwire/detail/recovery/client_core.cpp
     taskwire/detail/recovery/client_reporting.cpp
     taskwire/detail/recovery/client_requests.cpp
+    taskwire/detail/recovery/fetch_saver.cpp
     taskwire/detail/recovery/login_certificate.cpp
     taskwire/detail/recovery/restoration.cpp
     taskwire/detail/recovery/restoration_members.cpp

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include <taskwire/channel.hpp>
+#include <taskwire/detail/async/pending_copies.hpp>
 #include <taskwire/detail/blocking/blocking_states.hpp>
 #include <taskwire/detail/blocking/signal_watch.hpp>
 
@@ -95,6 +96,7 @@ struct client::state : detail::blocking_owner, std::enable_shared_from_this<stat
         context->repeat_after_late_call(exit_listener());
         context->loop.stop_lingering();
         deadline += flush_at_exit();
+        deadline += flush_copies_at_exit();
         core().queue().records().unread.discard_held();
         const shared_loop::wait waiting{context->loop};
         core().wait_written([ticket = waiting.get_ticket()](const failure&) { ticket.redeem(); });
@@ -111,6 +113,16 @@ struct client::state : detail::blocking_owner, std::enable_shared_from_this<stat
         };
         if (core().flush(detail::flush_scope::unattended, on_flushed))
             waiting.until(never, /*is_stoppable=*/false); // the flush has the deadline
+        return detail::now() - start;
+    }
+
+    duration flush_copies_at_exit() const {
+        const auto start = detail::now();
+        if (const auto copies = core().queue().records().copies.lock()) {
+            const shared_loop::wait waiting{context->loop};
+            copies->flush([ticket = waiting.get_ticket()] { ticket.redeem(); });
+            waiting.until(never, /*is_stoppable=*/false); // the flush has the deadline
+        }
         return detail::now() - start;
     }
 

@@ -35,14 +35,9 @@ class consumer::runner {
     }
 
     void run(const std::function<void(const delivery&)>& handler) {
-        while (const auto message = next()) {
-            if (is_stale(*message))
-                continue;
-            if (const auto thrown = call_handler(handler, *message))
-                pause_until(settle_failure(*message, detail::what_of(thrown)));
-            else
-                acknowledge(*message);
-        }
+        while (const auto message = next())
+            if (may_start(*message))
+                handle(handler, *message);
     }
 
   private:
@@ -83,10 +78,21 @@ class consumer::runner {
     }
 
     /// While a close is in progress, deliveries are still buffered that can no longer be settled.
-    bool is_stale(const delivery& message) const {
+    bool may_start(const delivery& message) const {
         settling_lock locked{source_};
         locked.visit.linger();
-        return core().is_stale(message);
+        if (!failed().must_return(message))
+            return !core().is_stale(message);
+        core().give_back(message);
+        return false;
+    }
+
+    void handle(const std::function<void(const delivery&)>& handler, const delivery& message) {
+        while (const auto thrown = call_handler(handler, message))
+            if (!pause_and_decide(message,
+                                  settle_failure(message, detail::handler_failure{thrown})))
+                return;
+        acknowledge(message);
     }
 
     /// `pthread_cancel` unwinds with an exception that has no `exception_ptr`, and that must go on.
@@ -99,6 +105,7 @@ class consumer::runner {
             if (auto thrown = std::current_exception())
                 return thrown;
             const settling_lock locked{source_};
+            failed().abandon_retry(message);
             core().give_back(message);
             throw;
         }
@@ -107,7 +114,7 @@ class consumer::runner {
     void acknowledge(const delivery& message) {
         has_failed_ = false;
         settling_lock locked{source_};
-        failed().on_success(message.redelivered());
+        failed().on_success(message, message.redelivered());
         if (core().options().no_ack)
             return;
         if (shared().may_delay_settlement())
@@ -117,30 +124,47 @@ class consumer::runner {
             warn(detail::late_handler_warning);
     }
 
-    /// Returns the time at which this thread's pause ends. The call may wait to learn from the
-    /// broker whether the queue is a stream. A stop does not end that wait, because a close could
-    /// then overtake the reject.
-    time_point settle_failure(const delivery& message, const std::string& cause) {
-        const auto warning = describe(detail::failure_with(errc::handler_failed, cause));
+    /// The call may wait to learn from the broker whether the queue is a stream. A stop does not
+    /// end that wait, because a close could then overtake the reject.
+    detail::next_step settle_failure(const delivery& message, detail::handler_failure thrown) {
         std::string unlogged_line;
-        time_point pause_end{};
+        detail::next_step step;
         {
             const settling_lock locked{source_};
-            warn(warning);
-            if (!core().queue().records().on_log)
-                unlogged_line = "the consumer of '" + core().queue_name() + "': " + warning;
+            unlogged_line = failed().report(thrown);
             const detail::shared_loop::wait waiting{shared().context->loop};
-            failed().settle(detail::delivery_attempt{message}, std::exchange(has_failed_, true),
-                            [ticket = waiting.get_ticket(), &pause_end](time_point end) {
+            failed().settle(message.clone(), std::move(thrown), std::exchange(has_failed_, true), 0,
+                            [ticket = waiting.get_ticket(), &step, &failed = failed(),
+                             id = message.id()](const failure&, detail::next_step&& next) {
                                 if (ticket.redeem())
-                                    pause_end = end;
+                                    step = next;
+                                else if (next.retries)
+                                    failed.abandon_retry(id);
                             });
             waiting.until(detail::deadline_after(shared().context->call_timeout),
                           /*is_stoppable=*/false);
         }
         if (!unlogged_line.empty())
             detail::print_to_stderr(unlogged_line);
-        return pause_end;
+        return step;
+    }
+
+    /// True if the handler gets the same delivery again. The pause passes on the exception of a
+    /// callback, and `pthread_cancel`.
+    bool pause_and_decide(const delivery& message, const detail::next_step& step) const {
+        try {
+            pause_until(step.pause_end);
+        } catch (...) {
+            const settling_lock locked{source_};
+            failed().abandon_retry(message);
+            throw;
+        }
+        if (!step.retries)
+            return false;
+        const settling_lock locked{source_};
+        if (shared().context->loop.is_stopped())
+            failed().stop();
+        return failed().may_retry(message);
     }
 
     /// A stop, the consumer's end and a lost connection cut the pause short.

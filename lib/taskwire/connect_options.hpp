@@ -88,6 +88,10 @@ class connect_options {
     /// It waits while confirms keep arriving, and gives up after this time without one, connected
     /// or not. This applies to `close`, the last handle, destructors and `std::exit`.
     std::chrono::milliseconds flush_timeout{30'000};
+
+    /// False turns `consumer_options::save_at_delivery_limit` off for all consumers, and for a
+    /// client's basic.get.
+    bool save_at_delivery_limit = true;
 };
 
 } // namespace taskwire

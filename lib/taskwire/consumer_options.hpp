@@ -97,6 +97,10 @@ struct consumer_options {
     /// messages. They count against the prefetch, so make that twice the number of concurrent
     /// handlers. It has no effect without `connect_options::merge_acks`.
     std::chrono::milliseconds ack_delay{0};
+    /// Before the default delivery limit of a quorum queue can discard a message, the consumer
+    /// saves a copy in the queue `QUEUE.failed`. It does not if the client has declared
+    /// x-delivery-limit or x-dead-letter-exchange. Turn it off if a policy sets one of them.
+    bool save_at_delivery_limit = true;
 };
 
 } // namespace taskwire

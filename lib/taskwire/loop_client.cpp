@@ -190,9 +190,10 @@ loop_client::consumer_id loop_client::consume(std::string_view queue,
     program.on_exception = [&self, name = std::string{queue}](const failure& fault) {
         self.loop.post([&self, name, fault] { self.report_of_consumer(name, "", fault); });
     };
-    if (self.options.on_throw)
-        program.retries = run_options{.on_throw = *self.options.on_throw,
-                                      .requeue_pause = self.options.requeue_pause};
+    if (self.options.on_throw || self.options.attempts_max != 0)
+        program.retries = run_options{.on_throw = self.options.on_throw.value_or(on_throw::requeue),
+                                      .requeue_pause = self.options.requeue_pause,
+                                      .attempts_max = self.options.attempts_max};
     const auto number = ++self.last_number;
     self.thread->post([&self, number, subscription = detail::consumer_request{queue, options},
                        program] { self.core.consume(number, subscription, program); });

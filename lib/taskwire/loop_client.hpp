@@ -62,6 +62,8 @@ struct loop_options {
     std::optional<taskwire::on_throw> on_throw{};
     /// For `on_throw`; see `run_options::requeue_pause`.
     std::chrono::milliseconds requeue_pause = run_options{}.requeue_pause;
+    /// See `run_options::attempts_max`. A limit implies `on_throw::requeue`, unless that is set.
+    std::uint32_t attempts_max = 0;
 };
 
 /// A client for a daemon, or for a program with an event loop of its own, such as `poll`, libuv or

@@ -114,10 +114,12 @@ delivery delivery::clone() const {
     content.property_list = part(properties_at(), property_list_size_);
     content.body = body();
     content.headers_fault = headers_fault_;
-    return {channel_,
-            spec::basic::deliver{consumer_tag(), delivery_tag_, redelivered_, exchange(),
-                                 routing_key()},
-            content};
+    delivery copy{channel_,
+                  spec::basic::deliver{consumer_tag(), delivery_tag_, redelivered_, exchange(),
+                                       routing_key()},
+                  content};
+    copy.received_at_ = received_at_;
+    return copy;
 }
 
 /// nullopt also when it is negative.

@@ -13,9 +13,11 @@
 #include <taskwire/spec.gen.hpp>
 
 namespace taskwire {
+class delivery;
 namespace detail {
 class consumer_core;
-struct delivery_attempt;
+/// When its consumer has received it.
+inline time_point arrival_of(const delivery& message);
 template <class Method>
 struct reply_of;
 } // namespace detail
@@ -98,7 +100,7 @@ class TASKWIRE_OWNER delivery {
 
   private:
     friend detail::consumer_core;
-    friend detail::delivery_attempt;
+    friend time_point detail::arrival_of(const delivery& message);
     friend detail::reply_of<spec::basic::get>;
 
     delivery(proto::channel_id channel, const spec::basic::deliver& method,
@@ -134,6 +136,10 @@ class TASKWIRE_OWNER delivery {
     time_point received_at_{}; ///< by its consumer
     errc headers_fault_{};
 };
+
+inline time_point detail::arrival_of(const delivery& message) {
+    return message.received_at_;
+}
 
 /// The result of `basic.get`.
 struct got {

@@ -3,6 +3,7 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <stdexcept>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -16,7 +17,8 @@ namespace taskwire {
 /// What becomes of a delivery whose handler has thrown.
 enum class on_throw {
     /// It goes back after `requeue_pause`. That counts against a quorum queue's delivery limit. If
-    /// it fails again it is deferred, so that the messages behind it are handled.
+    /// it fails again it is deferred, so that the messages behind it are handled. Where the order
+    /// matters it is retried in place instead: see `deferred_count_max`.
     requeue,
     /// It goes to the queue's dead-letter exchange; without one it is dropped. If the handler
     /// replies, the caller gets errc::call_failed with the exception's text.
@@ -46,17 +48,29 @@ struct run_options {
     /// much; for a stream or an exclusive consumer it is an error.
     std::uint16_t concurrency = 1;
     taskwire::on_throw on_throw = taskwire::on_throw::requeue;
-    /// Keeps a delivery that always fails from going round at full speed. It takes a handler's
-    /// place meanwhile, unless it is deferred. If this has its default value and deferring is on,
-    /// the pause grows after a message's fifth attempt on a quorum queue, but ends at most 50 s
-    /// after the delivery.
+    /// The shortest pause before a retry. It takes a handler's place meanwhile, unless the delivery
+    /// is deferred. After a message's fifth attempt, on a quorum queue or in place, the pause grows
+    /// to at least 8, 16, 32 and 50 s; if this is below one second, in proportion.
     std::chrono::milliseconds requeue_pause{1'000};
     /// So long after `drain` the channel closes, and all that is unfinished is delivered again.
     std::chrono::milliseconds drain_timeout{30'000};
     taskwire::on_drain on_drain = taskwire::on_drain::finish_received;
-    /// Deliveries that may be deferred at a time. With 0 a failing message keeps its place in the
-    /// order, and blocks those behind it.
+    /// Deliveries that may be deferred at a time. With 0 a failing message is retried in place, and
+    /// holds up those behind it. So it is in a stream, with `on_close::keep_order`, and if the
+    /// client has declared x-single-active-consumer.
     std::size_t deferred_count_max = 1'000;
+    /// The calls of the handler for one message, which is then retried in place; 0 is no limit.
+    /// After the last one, the message moves to the queue `QUEUE.failed`. It is rejected instead
+    /// with `on_throw::reject`, a declared x-dead-letter-exchange or a server-named queue, and
+    /// skipped in a stream.
+    std::uint32_t attempts_max = 0;
+};
+
+/// A handler throws this if a retry cannot help. Its message is treated as after the last of
+/// `run_options::attempts_max`.
+class permanent_error : public std::runtime_error {
+  public:
+    using std::runtime_error::runtime_error;
 };
 
 /// What a handler returns to answer a request. A string will do for a body alone.

@@ -22,8 +22,8 @@ struct work_queue_options {
     queue_type type = queue_type::quorum; ///< the type of a queue that `create` creates
     /// The timeout of `open`, and of each task that has no timeout of its own.
     std::chrono::milliseconds timeout{30'000};
-    /// The limit on submits and calls in flight; a further one fails with errc::window_full. If
-    /// this is left at its default, the blocking API waits for room instead.
+    /// The limit on submits and calls in flight; a further one fails with errc::window_full. The
+    /// blocking API waits for room instead.
     std::size_t task_count_max = 100'000;
     /// Like `task_count_max`, for the total size of unconfirmed bodies. One body may have any size.
     std::size_t unconfirmed_bytes_max = std::size_t{64} << 20U;

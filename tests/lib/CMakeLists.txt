@@ -51,7 +51,7 @@ foreach(suite IN ITEMS cancel channel client connect consumer login loss publish
     taskwire_add_test(lib.${suite} fast CERTIFICATES COMMAND client_test --test-suite=${suite})
 endforeach()
 
-add_executable(values_test consumer_ending_test.cpp retry_pause_test.cpp values_test.cpp)
+add_executable(values_test consumer_ending_test.cpp retry_plan_test.cpp values_test.cpp)
 target_link_libraries(values_test PRIVATE taskwire_test_main taskwire_client)
 target_compile_definitions(values_test PRIVATE PROJECT_VERSION="${PROJECT_VERSION}")
 taskwire_add_test(lib.values fast COMMAND values_test)

@@ -37,6 +37,8 @@ class login_secret {
         wipe(other_);
     }
 
+    /// The secret that the next login would use.
+    const std::string& next() const { return next_; }
     /// A login begins with the secret that is returned.
     const std::string& begin_login();
     /// The broker has taken it, or refused it; not called after other failures.

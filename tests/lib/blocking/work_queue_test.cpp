@@ -295,7 +295,8 @@ TEST_CASE_FIXTURE(with_work_queue, "a pending call can be awaited for a while, a
     const auto call = tasks.start_call("");
     const auto task = take();
     CHECK_FALSE(call.wait_for(1ms));
-    CHECK(thrown_by([&] { return tasks.submit(""); }).code() == errc::window_full);
+    auto waiting_for_room = aside([&] { return tasks.start_submit(""); });
+    CHECK(waiting_for_room.wait_for(10ms) == std::future_status::timeout);
     SUBCASE("before its result") {
         call.cancel();
         CHECK(thrown_by([&] { return call.get(); }).code() == std::errc::operation_canceled);
@@ -306,7 +307,7 @@ TEST_CASE_FIXTURE(with_work_queue, "a pending call can be awaited for a while, a
         call.cancel();
         CHECK(call.get().output() == "done");
     }
-    CHECK_NOTHROW(tasks.submit(""));
+    CHECK_NOTHROW(waiting_for_room.get().get());
 }
 
 TEST_CASE_FIXTURE(with_work_queue, "a work queue bounds its tasks and their bytes") {

@@ -26,8 +26,11 @@ void print(std::string_view name, const Value& value) {
 
 /// A new fact breaks this binding. Once it is printed, the test demands its probe.
 void print_facts(const detail::broker_facts& facts) {
-    const auto& [requeue, limit, negative_limit, expiry, priority, timeout, dead_node, leak,
-                 expires, locator, tuning, race, direct_replies, secret, dead_letters] = facts;
+    const auto& [default_limit, kept_count, requeue, limit, negative_limit, expiry, priority,
+                 timeout, dead_node, leak, expires, locator, tuning, race, direct_replies, secret,
+                 dead_letters] = facts;
+    print("has_default_delivery_limit", default_limit);
+    print("dead_letters_keep_count", kept_count);
     print("has_free_requeue", requeue);
     print("can_disable_delivery_limit", limit);
     print("discards_at_negative_limit", negative_limit);

@@ -172,7 +172,7 @@ class Facts(Probe):
 
     def survives_requeues(self, limit, requeue, count):
         self.declare("dead", CLASSIC)
-        self.declare("work", QUORUM, dead_lettering_to("dead"), {"x-delivery-limit": limit})
+        self.declare("work", QUORUM, dead_lettering_to("dead"), {} if limit is None else {"x-delivery-limit": limit})
         self.publish("work")
         deliveries = self.consume("work", "dead")
         method, _ = self.take(deliveries)
@@ -182,6 +182,25 @@ class Facts(Probe):
             if method.consumer_tag == "dead":
                 return False
         return True
+
+    def test_has_default_delivery_limit(self):
+        self.assert_fact(not self.survives_requeues(None, self.channel.basic_reject, 21))
+
+    def test_dead_letters_keep_count(self):
+        """The library also relies on the two counts being equal only until the first return."""
+        self.declare("dead", QUORUM)
+        self.declare("work", QUORUM, dead_lettering_to("dead"), {"x-delivery-limit": 1})
+        self.publish("work")
+        deliveries = self.consume("work", "dead")
+        for _ in range(2):
+            self.channel.basic_reject(self.take(deliveries)[0].delivery_tag)
+        method, properties = self.take(deliveries)
+        self.assertEqual(method.consumer_tag, "dead")
+        self.assert_fact(method.redelivered and properties.headers["x-delivery-count"] == 2)
+        if self.fact():
+            self.assertEqual(properties.headers["x-acquired-count"], 2)
+            self.channel.basic_nack(method.delivery_tag)
+            self.assertEqual(self.take(deliveries)[1].headers["x-acquired-count"], 1)
 
     def test_has_free_requeue(self):
         self.assert_fact(self.survives_requeues(1, self.channel.basic_nack, 3))

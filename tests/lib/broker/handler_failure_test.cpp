@@ -151,16 +151,23 @@ TEST_SUITE("handler") {
         take(subscriber.drain(use_future));
     }
 
-    TEST_CASE("a handler that throws skips a message of a stream") {
+    TEST_CASE("a stream's message is retried in place, and skipped only if the program says so") {
         table offset;
         run_options options{.requeue_pause = 1ms};
+        std::vector<std::string> expected{"0", "1", "1", "1", "2"};
         SUBCASE("with an offset") {
             offset.append("x-stream-offset", "first");
         }
         SUBCASE("without one") {}
         SUBCASE("rejected") {
             options.on_throw = on_throw::reject;
+            expected = {"0", "1", "2"};
         }
+        SUBCASE("after its last attempt") {
+            options.attempts_max = 2;
+            expected = {"0", "1", "1", "2"};
+        }
+        int failures_left = 2;
         mailbox seen;
         lasting_queue events{"stream"};
         service reader;
@@ -168,12 +175,12 @@ TEST_SUITE("handler") {
         synchronise(subscriber, events.queue);
         const delivery_function handler = [&](const delivery& event) {
             seen.put(event.body());
-            if (event.body() == "1")
-                throw std::runtime_error{"cannot parse"};
+            if (event.body() == "1" && failures_left-- > 0)
+                throw std::runtime_error{"the database is down"};
         };
         subscriber.run(handler, options, use_future);
         events.fill(3);
-        for (const auto* body : {"0", "1", "2"})
+        for (const auto& body : expected)
             CHECK(seen.next() == body);
         take(subscriber.drain(use_future));
         CHECK(reader.reconnects() == 0);

@@ -19,6 +19,7 @@ class asio_service {
         client_.close([](std::error_code) {});
     }
 
+    void declare(const spec::queue::declare& method) { take(client_.request(method, use_future)); }
     void start(std::string_view queue, const consumer_options& options, message_handler handler) {
         consumer_ = take(client_.open_consumer(queue, options, use_future));
         run_ = consumer_.run(std::move(handler), retries_, use_future);
@@ -28,6 +29,7 @@ class asio_service {
     void stop() {
         take(consumer_.drain(use_future));
         take(std::move(run_));
+        take(client_.close(use_future));
     }
 
   private:
@@ -46,6 +48,7 @@ class blocking_service {
         : retries_(retries), client_(options) {}
     ~blocking_service() { client_.request_stop(); }
 
+    void declare(const spec::queue::declare& method) { client_.request(method); }
     void start(std::string_view queue, const consumer_options& options, message_handler handler) {
         consumer_ = client_.open_consumer(queue, options);
         run_ = aside([this, handler = std::move(handler)] { consumer_.run(handler, retries_); });
@@ -70,9 +73,11 @@ class loop_service {
     loop_service(const client_options& options, const run_options& retries)
         : client_(options, {.on_error = [](const failure& fault) { FAIL_CHECK(describe(fault)); },
                             .on_throw = retries.on_throw,
-                            .requeue_pause = retries.requeue_pause}) {}
+                            .requeue_pause = retries.requeue_pause,
+                            .attempts_max = retries.attempts_max}) {}
     ~loop_service() { client_.close(); }
 
+    void declare(const spec::queue::declare& method) { client_.request(method); }
     void start(std::string_view queue, const consumer_options& options, message_handler handler) {
         consumer_ = client_.consume(
             queue, options,

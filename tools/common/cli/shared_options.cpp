@@ -291,6 +291,7 @@ connect_options resolve(const shared_options& options, const std::string& connec
     result.protocol.connection_name = connection_name;
     // Without a log the library would print advice for C++ programs; the tools have their own.
     result.on_log = [](log_level, std::string_view, std::string_view) {};
+    result.save_at_delivery_limit = false; // the worker makes its own copies
     apply_tls(options, result);
     return result;
 }

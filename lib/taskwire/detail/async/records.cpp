@@ -1,6 +1,7 @@
 #include <taskwire/detail/async/records.hpp>
 
 #include <taskwire/detail/async/completion_queue.hpp>
+#include <taskwire/detail/async/process.hpp>
 #include <taskwire/printable.hpp>
 
 namespace taskwire {
@@ -44,6 +45,14 @@ void log(completion_queue& queue, log_level level, std::string_view what, std::s
         if (all.on_log) // a loop_client's destructor removes it
             all.on_log(level, text, who);
     });
+}
+
+void log_or_print(completion_queue& queue, log_level level, std::string_view what,
+                  std::string_view part) {
+    if (queue.records().on_log)
+        log(queue, level, what, part);
+    else
+        print_to_stderr(printable(part) + ": " + printable(what));
 }
 
 } // namespace taskwire::detail

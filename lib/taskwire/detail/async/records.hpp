@@ -3,6 +3,7 @@
 #include <atomic>
 #include <chrono>
 #include <cstddef>
+#include <functional>
 #include <memory>
 #include <set>
 #include <string>
@@ -18,6 +19,8 @@
 namespace taskwire::detail {
 
 class completion_queue;
+class pending_copies;
+class session;
 
 /// The names of the queues that were declared last, so that a view of one outlives its reply.
 ///
@@ -41,6 +44,7 @@ class kept_names {
 struct connection_status {
     std::atomic<bool> is_connected = false;
     std::atomic<bool> is_blocked = false;
+    std::atomic<bool> has_made_copies = false; ///< for a failed queue, on any connection
 };
 
 /// What outlasts the sessions of a client, and is written by all cores on them.
@@ -52,6 +56,7 @@ struct records {
         bodies = body_pool{options.spare_bytes_max};
         on_log = options.on_log;
         flush_timeout = options.flush_timeout;
+        saves_at_delivery_limit = options.save_at_delivery_limit;
     }
 
     counters counted; ///< but for those "at present", which the session knows
@@ -64,11 +69,18 @@ struct records {
     std::size_t flush_count = 0; ///< of flushes in progress
     time_point flushed_at{};     ///< when the last one ended
     unread_failures unread;
+    bool saves_at_delivery_limit = true;
+    std::weak_ptr<pending_copies> copies; ///< empty until a message has to be saved
+    /// Makes a session for those copies, with a queue of its own. Only a client has it.
+    std::function<std::shared_ptr<session>()> make_second_session;
     const std::shared_ptr<connection_status> status = std::make_shared<connection_status>();
 };
 
 /// Queues a line for `on_log`, if there is one. `part` of the connection: "channel 3".
 void log(completion_queue& queue, log_level level, std::string_view what,
          std::string_view part = {});
+/// The same if a message is at stake: without `on_log`, the line goes to stderr.
+void log_or_print(completion_queue& queue, log_level level, std::string_view what,
+                  std::string_view part);
 
 } // namespace taskwire::detail

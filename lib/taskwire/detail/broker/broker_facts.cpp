@@ -46,6 +46,8 @@ broker_facts facts_for(broker_version version) {
         return {};
     const auto since = [version](broker_version first) { return version >= first; };
     broker_facts facts;
+    facts.has_default_delivery_limit = since({4, 0});
+    facts.dead_letters_keep_count = since({4, 3});
     facts.has_free_requeue = since({4, 3});
     facts.can_disable_delivery_limit = since({4, 0});
     facts.discards_at_negative_limit = !since({4, 0});

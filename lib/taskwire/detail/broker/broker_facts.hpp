@@ -12,6 +12,12 @@ namespace taskwire::detail {
 struct broker_facts {
     // --- quorum queues
 
+    /// Without an argument or a policy, the delivery limit is 20.
+    /// Source: 4.0.5, rabbit_quorum_queue.erl, ra_machine_config/1.
+    bool has_default_delivery_limit = false;
+    /// A dead letter keeps the delivery count of its source, and the limit applies to that.
+    /// Source: 4.3.5, rabbit_fifo.erl, maybe_set_msg_delivery_count/2.
+    bool dead_letters_keep_count = false;
     /// A basic.nack does not count towards the delivery limit.
     /// Source: 4.3.5, rabbit_fifo.erl, return_one/7.
     bool has_free_requeue = false;

@@ -73,14 +73,11 @@ void work_queue_core::start(task_request request, operation_id operation, result
         return done(refusal_, {});
     if (const auto fault = request.check())
         return done(fault, {});
-    const auto is_strict = [&](auto limit) {
-        return !waits_for_room || options_.*limit != work_queue_options{}.*limit;
-    };
-    if (tasks_.size() >= options_.task_count_max && is_strict(&work_queue_options::task_count_max))
+    if (!waits_for_room && tasks_.size() >= options_.task_count_max)
         return done(failure_with(errc::window_full, "see work_queue_options::task_count_max"), {});
     const auto size = request.body.size();
-    if (unconfirmed_bytes_ != 0 && unconfirmed_bytes_ + size > options_.unconfirmed_bytes_max &&
-        is_strict(&work_queue_options::unconfirmed_bytes_max))
+    if (!waits_for_room && unconfirmed_bytes_ != 0 &&
+        unconfirmed_bytes_ + size > options_.unconfirmed_bytes_max)
         return done(
             failure_with(errc::window_full, "see work_queue_options::unconfirmed_bytes_max"), {});
     if (request.id.empty())

@@ -31,8 +31,8 @@ class work_queue_core : public std::enable_shared_from_this<work_queue_core> {
     completion_queue& queue() const { return client_->queue(); }
 
     void open(operation_id operation, result_callback done);
-    /// The result of a submit has only the id. With `waits_for_room`, this task may exceed a limit
-    /// that is at its default; the caller must then wait while `is_overfull` is true.
+    /// The result of a submit has only the id. With `waits_for_room`, this task may exceed the
+    /// limits; the caller must then wait while `is_overfull` is true.
     void start(task_request request, operation_id operation, result_callback done,
                bool waits_for_room = false);
     bool is_overfull() const;

@@ -2,13 +2,28 @@
 // that it has sent are the machine's concern: see proto/connection_closing.cpp.
 #include <taskwire/detail/consuming/consumer_core.hpp>
 
+#include <taskwire/detail/consuming/delivery_saver.hpp>
 #include <taskwire/detail/consuming/handler_pool.hpp>
 #include <taskwire/detail/session/channel_core.hpp>
 #include <taskwire/detail/session/session.hpp>
 
 namespace taskwire::detail {
 
+/// A caller that stops waiting for the copies still gets the channel closed.
 void consumer_core::close(operation_id operation, close_callback done) {
+    if (!saver_)
+        return close_channel(operation, std::move(done));
+    leave_keeper();
+    saver_->close(operation, [self = shared_from_this(), operation,
+                              done = std::move(done)](const failure& cancelled) mutable {
+        if (!cancelled)
+            return self->close_channel(operation, std::move(done));
+        self->close_channel(0, [](const failure&) {});
+        done(cancelled);
+    });
+}
+
+void consumer_core::close_channel(operation_id operation, close_callback done) {
     const auto own_channel = channel_;
     if (!own_channel || own_channel->reason()) {
         end({errc::channel_closed});
@@ -61,7 +76,8 @@ consumer_ending consumer_core::ending() const {
     const bool has_endangered_delivery = tags_.counted > tags_.seen || tags_.received == 0 ||
                                          (is_last(tags_.counted) && expects_more);
     const bool has_last_attempt = declared_.is_last_attempt(0) || tags_.last_attempt > tags_.seen ||
-                                  is_last(tags_.last_attempt);
+                                  is_last(tags_.last_attempt) ||
+                                  (saver_ && saver_->needs_free_requeue());
     return plan_ending(options(),
                        {.declared = declared_,
                         .is_certainly_stream = is_certainly_stream(),

@@ -1,6 +1,7 @@
 #include <taskwire/detail/consuming/consumer_core.hpp>
 
 #include <taskwire/detail/consuming/consumer_opening.hpp>
+#include <taskwire/detail/consuming/delivery_saver.hpp>
 #include <taskwire/detail/consuming/failed_deliveries.hpp>
 #include <taskwire/detail/consuming/handler_pool.hpp>
 #include <taskwire/detail/consuming/rpc_core.hpp>
@@ -29,7 +30,7 @@ bool is_multiple(const Method& settlement) {
 void consumer_core::next(operation_id operation, delivery_callback done) {
     if (has_ready())
         return done.call_in_place({}, take());
-    if (ended_)
+    if (ended_ && ready_.empty())
         return done(ended_, {});
     watch_for_stall();
     waiters_.add(operation, std::move(done));
@@ -41,8 +42,10 @@ void consumer_core::next_within(duration longest, operation_id operation,
     if (has_ready())
         return done({}, take());
     watch_for_stall();
-    if (ended_ || longest <= duration::zero())
+    if (ended_ && ready_.empty())
         return done(ended_, std::nullopt);
+    if (longest <= duration::zero())
+        return done({}, std::nullopt);
     struct limit {
         asio::steady_timer timer;
         bool is_over = false;
@@ -69,10 +72,20 @@ void consumer_core::next_within(duration longest, operation_id operation,
 delivery consumer_core::take() {
     auto first = ready_.pop_front();
     ready_bytes_ -= first.size();
-    tags_.seen = first.delivery_tag();
+    tags_.seen = std::max(tags_.seen, first.delivery_tag());
+    if (saver_) [[unlikely]]
+        saver_->on_taken(first);
     if (holds_input_up_) [[unlikely]]
         pace();
     return first;
+}
+
+/// Waiters and ready deliveries exist together only during a hold.
+void consumer_core::serve_waiters() {
+    while (!waiters_.empty() && has_ready())
+        waiters_.complete_first({}, take());
+    if (ended_ && ready_.empty())
+        waiters_.complete_all(ended_);
 }
 
 bool consumer_core::has_received(delivery_id message) const {
@@ -82,7 +95,8 @@ bool consumer_core::has_received(delivery_id message) const {
 
 bool consumer_core::is_stale(delivery_id which) const {
     return !what_.options.no_ack &&
-           !channel_->owner().machine().is_unacknowledged(which.channel, which.delivery_tag);
+           (!channel_->owner().machine().is_unacknowledged(which.channel, which.delivery_tag) ||
+            (saver_ && saver_->has_taken_over(which)));
 }
 
 /// A stream never sets `redelivered`.
@@ -98,15 +112,47 @@ settle_result consumer_core::settle(proto::channel_id where, const Method& metho
         if (method.multiple && has_received({where, method.delivery_tag})) {
             const delivery_id first{where, tags_.range_end + 1};
             tags_.range_end = std::max(tags_.range_end, method.delivery_tag);
-            if (const auto failed = failed_.lock(); failed && failed->has_unsettled())
-                return failed->settle_others(first, method);
+            const auto failed = failed_.lock();
+            if ((failed && failed->withholds_any()) || (saver_ && !saver_->is_empty()))
+                return settle_singly(first, method);
         }
     }
+    if (saver_) [[unlikely]]
+        if (const auto result =
+                saver_->before_settlement({where, method.delivery_tag}, requeues(method)))
+            return *result;
     const auto result =
         to_settle_result(channel_->owner().settle(where, method, options().ack_delay));
     if (position_.is_possible() && result == settle_result::sent && where == channel_->id())
         position_.settled(method.delivery_tag, is_multiple(method));
     return result;
+}
+
+/// Does `method`, an ack or a nack with `multiple`, for each delivery that it covers and that is
+/// not withheld. Those before `first` were covered by an earlier one, which may have skipped them.
+template <class Method>
+settle_result consumer_core::settle_singly(delivery_id first, Method method) {
+    const auto last_tag = method.delivery_tag;
+    method.multiple = false;
+    auto result = settle_result::unknown;
+    const auto settle_or_skip = [&](delivery_id message) {
+        if (message.channel != first.channel ||
+            !channel_->owner().machine().is_unacknowledged(message.channel, message.delivery_tag))
+            return;
+        if (message.delivery_tag > last_tag || is_withheld(message))
+            return skipped_.push_back(message);
+        method.delivery_tag = message.delivery_tag;
+        result = settle(message.channel, method);
+    };
+    std::ranges::for_each(std::exchange(skipped_, {}), settle_or_skip);
+    for (auto next = first; next.delivery_tag <= last_tag; ++next.delivery_tag)
+        settle_or_skip(next);
+    return result;
+}
+
+bool consumer_core::is_withheld(delivery_id message) const {
+    const auto failed = failed_.lock();
+    return (failed && failed->withholds(message)) || (saver_ && saver_->withholds(message));
 }
 
 void consumer_core::request(proto::encoded_method method, operation_id operation,
@@ -120,6 +166,8 @@ void consumer_core::request(proto::encoded_method method, operation_id operation
 
 void consumer_core::cancel(operation_id operation) {
     if (const auto pool = pool_.lock(); pool && pool->cancel(operation))
+        return;
+    if (saver_ && saver_->cancel(operation))
         return;
     if (!waiters_.cancel(operation) && !aim_waiters_.cancel(operation) &&
         !stop_waiters_.cancel(operation) && channel_)
@@ -144,10 +192,15 @@ void consumer_core::on_delivery(const proto::event::delivery& arrived) {
     if (position_.is_possible())
         position_.delivered(message.delivery_tag(), message.stream_offset());
     tags_.received = message.delivery_tag();
-    if (message.redelivered()) [[unlikely]]
+    if (message.redelivered() || saver_) [[unlikely]] {
         note_redelivery(message);
-    if (!waiters_.empty()) {
+        if (is_intercepted(message))
+            return;
+    }
+    if (!waiters_.empty() && !is_holding_) {
         tags_.seen = tags_.received;
+        if (saver_) [[unlikely]]
+            saver_->on_taken(message);
         return waiters_.complete_first({}, std::move(message));
     }
     if (ended_)
@@ -213,6 +266,8 @@ void consumer_core::overflow(bool is_too_many, std::size_t delivery_size) {
 
 /// Drops the waiting deliveries that the broker has taken back.
 void consumer_core::drop_stale_deliveries() {
+    if (saver_)
+        saver_->on_interrupted();
     for (auto left = ready_.size(); left > 0; --left) {
         auto first = ready_.pop_front();
         if (is_stale(first))
@@ -222,6 +277,7 @@ void consumer_core::drop_stale_deliveries() {
     }
     if (holds_input_up_)
         pace();
+    serve_waiters();
     notify_pool();
 }
 
@@ -241,7 +297,7 @@ void consumer_core::end(failure why) {
     again_.cancel();
     stall_timer_.cancel();
     leave_keeper();
-    waiters_.complete_all(ended_);
+    serve_waiters();
     aim_waiters_.complete_all(ended_);
     why_ended_.set(ended_);
     if (const auto calls = std::exchange(calls_, nullptr))

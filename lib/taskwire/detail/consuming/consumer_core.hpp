@@ -6,6 +6,7 @@
 #include <string>
 #include <string_view>
 #include <thread>
+#include <vector>
 
 #include <asio/steady_timer.hpp>
 
@@ -15,7 +16,7 @@
 #include <taskwire/detail/async/waiters.hpp>
 #include <taskwire/detail/consuming/any_handler.hpp>
 #include <taskwire/detail/consuming/consumer_ending.hpp>
-#include <taskwire/detail/consuming/retry_pause.hpp>
+#include <taskwire/detail/consuming/retry_plan.hpp>
 #include <taskwire/detail/session/connection_core.hpp>
 #include <taskwire/message.hpp>
 #include <taskwire/proto/stream_position.hpp>
@@ -24,6 +25,7 @@
 
 namespace taskwire::detail {
 
+class delivery_saver;
 class failed_deliveries;
 class handler_pool;
 struct drain_request;
@@ -61,9 +63,13 @@ class consumer_core : public std::enable_shared_from_this<consumer_core> {
     const std::string& consumer_tag() const { return consumer_tag_; }
     /// No delivery will come any more.
     bool has_ended() const { return static_cast<bool>(ended_); }
+    /// The same, or it has been asked to stop.
+    bool is_ending() const { return ended_ || life_.wants(aim::end); }
     const failure& ended() const { return ended_; }
     const final_reason& why_ended() const { return why_ended_; }
     const consumer_options& options() const { return what_.options; }
+    const declared_queue& declared() const { return declared_; }
+    bool has_free_requeue() const;
     /// The present or last one.
     const std::shared_ptr<channel_core>& channel() const { return channel_; }
 
@@ -112,7 +118,7 @@ class consumer_core : public std::enable_shared_from_this<consumer_core> {
     /// A server-named queue has another name on the new connection.
     void rename_queue(std::string name) { what_.queue = std::move(name); }
 
-    bool has_ready() const { return !ready_.empty(); }
+    bool has_ready() const { return !ready_.empty() && !is_holding_; }
     /// The first delivery that waits.
     delivery take();
     void next(operation_id operation, delivery_callback done);
@@ -120,7 +126,7 @@ class consumer_core : public std::enable_shared_from_this<consumer_core> {
     void next_within(duration longest, operation_id operation, optional_delivery_callback done);
     /// Has that delivery come on the present channel?
     bool has_received(delivery_id message) const;
-    /// Has the broker taken that delivery back?
+    /// Is that delivery settled, being saved, or taken back by the broker?
     bool is_stale(delivery_id which) const;
     /// False if the delivery certainly comes from no stream.
     bool may_be_from_stream(bool is_redelivered) const;
@@ -130,6 +136,12 @@ class consumer_core : public std::enable_shared_from_this<consumer_core> {
     /// Method: ack, nack or reject.
     template <class Method>
     settle_result settle(proto::channel_id where, const Method& method);
+    /// The deliveries of the present channel that nobody has settled yet.
+    std::size_t unsettled_count() const;
+    /// See `delivery_saver`.
+    bool cannot_requeue(delivery_id message) const;
+    void move_to_failed_queue(delivery message, const std::string& cause,
+                              std::uint64_t attempt_count, callback<> on_refused);
     void request(proto::encoded_method method, operation_id operation, reply_callback done);
     /// basic.cancel; deliveries that are here already can still be taken.
     void stop(operation_id operation, close_callback done);
@@ -196,19 +208,28 @@ class consumer_core : public std::enable_shared_from_this<consumer_core> {
     };
 
     // consumer_closing.cpp
-    bool has_free_requeue() const;
+    void close_channel(operation_id operation, close_callback done);
     consumer_ending ending() const;
+
+    // consumer_saving.cpp
+    delivery_saver& saver();
+    bool is_intercepted(delivery& message);
+    void put_back(delivery&& message);
+    void set_holding(bool is_holding);
+    void go_on_beside_copies();
+    bool expects_deliveries() const;
+    bool delays_cancel(void (consumer_core::*cancel_again)());
 
     // consumer_warnings.cpp
     static bool has_counted_attempts(const delivery& message);
     void note_redelivery(const delivery& message);
     void warn_of_spent_attempt();
-    void warn_of_loss(const std::string& warning);
     void watch_for_stall();
 
     proto::subscription_rules rules() const;
     void consume(operation_id operation, close_callback done);
     bool cancel_may_delete_queue() const;
+    void send_cancel();
     void follow_aim();
     void replace();
     void resume();
@@ -219,6 +240,10 @@ class consumer_core : public std::enable_shared_from_this<consumer_core> {
     void go_on_after(std::chrono::milliseconds pause, bool needs_channel);
     std::string fresh_tag();
     void note_declaration();
+    template <class Method>
+    settle_result settle_singly(delivery_id first, Method method);
+    bool is_withheld(delivery_id message) const;
+    void serve_waiters();
     void drop_stale_deliveries();
     void leave_keeper();
     void overflow(bool is_too_many, std::size_t delivery_size);
@@ -245,17 +270,18 @@ class consumer_core : public std::enable_shared_from_this<consumer_core> {
     bool was_paused_ = false; ///< by our own basic.cancel, since the last basic.consume
     declared_queue declared_;
     last_tags tags_;
+    std::vector<delivery_id> skipped_; ///< by settlements with `multiple`
     progress progress_;
     time_point stalled_at_ = never; ///< unless `progress_` changes before
     bool is_stall_timer_armed_ = false;
     bool has_warned_of_stall_ = false;
-    bool has_warned_of_limit_ = false;
     proto::stream_position position_;
     proto::ring<delivery> ready_;
     std::size_t ready_bytes_ = 0;
     failure overflow_;               ///< what it ends with, if an overflow has cancelled it
     std::size_t overflow_bytes_ = 0; ///< of the deliveries that it has kept beyond its limits
     bool holds_input_up_ = false;    ///< of its connection, until enough was taken
+    bool is_holding_ = false;        ///< it hands nothing over while a message is being saved
     waiters<delivery> waiters_;
     waiters<> aim_waiters_; ///< of pause, resume and set_prefetch
     waiters<> stop_waiters_;
@@ -264,6 +290,7 @@ class consumer_core : public std::enable_shared_from_this<consumer_core> {
     std::shared_ptr<rpc_core> calls_;
     std::weak_ptr<handler_pool> pool_;
     std::weak_ptr<failed_deliveries> failed_;
+    std::shared_ptr<delivery_saver> saver_; ///< null until a message has to be saved
 };
 
 template <class Token>

@@ -1,6 +1,7 @@
 // The part of consumer_core that carries out the steps of its proto::subscription.
 #include <taskwire/detail/consuming/consumer_core.hpp>
 
+#include <taskwire/detail/consuming/queue_probe.hpp>
 #include <taskwire/detail/consuming/rpc_core.hpp>
 #include <taskwire/detail/session/channel_core.hpp>
 #include <taskwire/detail/session/session.hpp>
@@ -184,6 +185,12 @@ void consumer_core::stop(operation_id operation, close_callback done) {
     }
     life_.become(state::cancelling);
     stop_waiters_.add(operation, std::move(done)); // the request goes on without its waiters
+    send_cancel();
+}
+
+void consumer_core::send_cancel() {
+    if (delays_cancel(&consumer_core::send_cancel))
+        return;
     const spec::basic::cancel cancel{.consumer_tag = consumer_tag_};
     channel_->request(proto::encode_method(cancel), 0,
                       [self = shared_from_this()](const failure& what, const proto::event::reply*) {
@@ -293,14 +300,8 @@ void consumer_core::pause_when_full() {
 }
 
 void consumer_core::probe_queue_type(operation_id operation, close_callback done) {
-    const auto set_prefetch = [](channel_core& side) {
-        side.request(proto::encode_method(spec::basic::qos{.prefetch_count = 1}), 0,
-                     [](const failure&, const proto::event::reply*) {});
-    };
-    const auto arguments = proto::stream_position::probe();
-    const spec::basic::consume probe{.queue = what_.queue, .arguments = arguments};
-    try_on_side_channel(
-        channel_->owner(), set_prefetch, proto::encode_method(probe), operation,
+    probe_for_stream(
+        channel_->owner(), what_.queue, operation,
         [self = shared_from_this(), done = std::move(done)](const failure& outcome) mutable {
             self->position_.probed(outcome ? reason_of(outcome) : close_reason{});
             done({});
@@ -316,6 +317,8 @@ void consumer_core::follow_aim() {
         return;
     const bool is_outdated = life_.is(state::consuming) && life_.wants(aim::consume) &&
                              (is_renewal_due_ || prefetch_sent_ != what_.options.prefetch_count);
+    if ((is_outdated || life_.next() == step::cancel) && delays_cancel(&consumer_core::follow_aim))
+        return;
     if (is_outdated && may_overlap())
         return replace();
     if (life_.is_as_wanted() && !is_outdated)

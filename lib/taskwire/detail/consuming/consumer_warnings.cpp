@@ -2,15 +2,12 @@
 // discard, and a consumer that waits in vain.
 #include <taskwire/detail/consuming/consumer_core.hpp>
 
-#include <taskwire/detail/async/process.hpp>
 #include <taskwire/detail/session/channel_core.hpp>
 #include <taskwire/detail/session/session.hpp>
-#include <taskwire/printable.hpp>
 
 namespace taskwire::detail {
 namespace {
 
-constexpr std::uint64_t warned_failure_count = 15;
 constexpr std::chrono::seconds stall_time{60};
 
 } // namespace
@@ -21,23 +18,14 @@ bool consumer_core::has_counted_attempts(const delivery& message) {
            (message.delivery_count() != 0 || message.acquired_count() != 0);
 }
 
-/// A count above the default limit shows that the queue has another one.
 void consumer_core::note_redelivery(const delivery& message) {
+    if (!message.redelivered())
+        return;
     if (has_counted_attempts(message))
         tags_.counted = message.delivery_tag();
     const auto failure_count = message.delivery_count();
     if (declared_.is_last_attempt(failure_count))
         tags_.last_attempt = message.delivery_tag();
-    if (failure_count < warned_failure_count ||
-        std::cmp_greater(failure_count, default_delivery_limit) || !declared_.may_be_quorum ||
-        declared_.delivery_limit || declared_.has_dead_letter_exchange ||
-        std::exchange(has_warned_of_limit_, true))
-        return;
-    warn_of_loss("a message has been requeued " + std::to_string(failure_count) +
-                 " times; if the queue has RabbitMQ 4's default delivery limit of " +
-                 std::to_string(default_delivery_limit) +
-                 " and no dead-letter exchange, it will soon discard the message; give the "
-                 "queue a policy with dead-letter-exchange or a higher delivery-limit");
 }
 
 /// A client warns once for each queue, because a program may open a consumer for every message.
@@ -47,19 +35,12 @@ void consumer_core::warn_of_spent_attempt() {
         return;
     const bool can_keep_attempts =
         has_free_requeue() && options().on_close != on_close::keep_attempts;
-    warn_of_loss(std::string{"closing the consumer costs an attempt of redelivered messages that "
+    log_or_print(*queue_, log_level::warning,
+                 std::string{"closing the consumer costs an attempt of redelivered messages that "
                              "the program never saw, and a delivery limit can discard them; "} +
-                 (can_keep_attempts ? "set on_close::keep_attempts" : "lower prefetch_count") +
-                 ", or give the queue a dead-letter exchange");
-}
-
-/// A message is at stake, so without a log the warning goes to stderr.
-void consumer_core::warn_of_loss(const std::string& warning) {
-    const auto source = "queue " + queue_name();
-    if (queue_->records().on_log)
-        log(*queue_, log_level::warning, warning, source);
-    else
-        print_to_stderr(printable(source) + ": " + warning);
+                     (can_keep_attempts ? "set on_close::keep_attempts" : "lower prefetch_count") +
+                     ", or give the queue a dead-letter exchange",
+                 "queue " + queue_name());
 }
 
 /// Called whenever the program waits for a delivery, so that many short waits add up.

@@ -14,6 +14,7 @@ declared_queue::declared_queue(const proto::topology& topology, std::string_view
     is_known = true;
     may_be_quorum = method->durable && !method->exclusive && !method->auto_delete &&
                     arguments.get<std::string_view>("x-queue-type").value_or("quorum") == "quorum";
+    is_quorum = arguments.get<std::string_view>("x-queue-type") == "quorum";
     may_be_stream = !topology.is_declared_as_non_stream(name);
     is_auto_delete = method->auto_delete;
     has_single_active_consumer = arguments.get<bool>("x-single-active-consumer").value_or(false);

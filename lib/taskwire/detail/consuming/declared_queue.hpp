@@ -24,6 +24,7 @@ struct declared_queue {
 
     bool is_known = false;
     bool may_be_quorum = true; ///< also without a type, since the virtual host has a default
+    bool is_quorum = false;
     bool may_be_stream = true;
     bool is_auto_delete = false;
     bool has_single_active_consumer = false;

@@ -48,6 +48,8 @@ void handler_pool::start(operation_id operation, close_callback done) {
     operation_ = operation;
     done_ = std::move(done);
     consumer().run_by(weak_from_this());
+    if (handler_.replies())
+        reply_to_failed_calls();
     if (!consumer().prefetches(options_.concurrency)) // a refusal ends the consumer
         consumer().set_prefetch(raised_prefetch(), 0, [](const failure&) {});
     loops_left_ = options_.concurrency;
@@ -70,10 +72,14 @@ void handler_pool::start(operation_id operation, close_callback done) {
 asio::awaitable<void> handler_pool::loop(place& mine) {
     const auto cancellation = co_await asio::this_coro::cancellation_state;
     mine.coroutine = cancellation.slot();
-    while (!result_) {
-        delivery task = co_await wait_next(from_.core());
+    delivery task;
+    for (bool is_retry = false; !result_;) {
+        if (!std::exchange(is_retry, false)) {
+            task = {}; // so that it is not kept while the loop waits
+            task = co_await wait_next(from_.core());
+        }
         mine.task = task.id();
-        bool has_started = may_start(task);
+        bool has_started = may_start(task) && !failed_->must_return(task);
         response answer;
         std::exception_ptr thrown;
         try {
@@ -88,12 +94,12 @@ asio::awaitable<void> handler_pool::loop(place& mine) {
         mine.is_cancellable = false;
         if (thrown) {
             if (!result_)
-                co_await on_thrown(mine, task, what_of(thrown));
+                is_retry = co_await on_thrown(mine, task, thrown);
             continue;
         }
         mine.has_failed = false;
         if (has_started)
-            failed_->on_success(task.redelivered());
+            failed_->on_success(task, task.redelivered());
         if (!has_started)
             consumer().give_back(task);
         else if (!handler_.replies())

@@ -70,15 +70,12 @@ class handler_pool : public std::enable_shared_from_this<handler_pool> {
     void note_end(const failure& why);
 
     // handler_pool_settling.cpp: what becomes of a delivery
-    template <class Method>
-    bool settle(delivery_id task, const Method& method);
-    void acknowledge(const delivery& task);
-    asio::awaitable<void> on_thrown(place& mine, const delivery& task, std::string why);
-    asio::awaitable<bool> is_from_stream(place& mine, const delivery& task);
-    asio::awaitable<void> pause(place& mine, const delivery& task, time_point end);
+    bool acknowledge(const delivery& task);
+    asio::awaitable<bool> on_thrown(place& mine, const delivery& task, std::exception_ptr thrown);
     bool settles_before_reply(const delivery& task) const;
-    template <class Method>
-    void reply_and_settle(const delivery& task, response answer, const Method& settlement);
+    template <class Settle>
+    void reply_and_settle(const delivery& task, response answer, const Settle& settle);
+    void reply_to_failed_calls();
     void reply(const delivery& task, response answer);
     asio::awaitable<void> reply_on_side_channel(place& mine, const delivery& task,
                                                 response& answer);

@@ -7,6 +7,7 @@
 
 #include <asio/redirect_error.hpp>
 
+#include <taskwire/detail/async/process.hpp>
 #include <taskwire/detail/session/channel_core.hpp>
 #include <taskwire/detail/session/session.hpp>
 
@@ -37,73 +38,36 @@ failure publish_reply(channel_core& channel, const delivery& task, response answ
 } // namespace
 
 /// False if the delivery is stale.
-template <class Method>
-bool handler_pool::settle(delivery_id task, const Method& method) {
+bool handler_pool::acknowledge(const delivery& task) {
+    const spec::basic::ack method{task.delivery_tag()};
     if (consumer().options().no_ack ||
-        consumer().settle(task.channel, method) != settle_result::stale)
+        consumer().settle(task.channel(), method) != settle_result::stale)
         return true;
     warn(late_handler_warning);
     return false;
 }
 
-void handler_pool::acknowledge(const delivery& task) {
-    settle(task, spec::basic::ack{task.delivery_tag()});
-}
-
-// --- handlers that throw
-
-/// A stream keeps its messages, and RabbitMQ 3.10 closes the connection if one is rejected.
-/// *Source*: RabbitMQ, rabbit_stream_queue.erl, settle.
-asio::awaitable<void> handler_pool::on_thrown(place& mine, const delivery& task, std::string why) {
-    warn("a handler has failed: " + why);
-    const bool failed_before = std::exchange(mine.has_failed, true);
-    const delivery_attempt attempt{task};
-    const bool was_early_retry = failed_->on_failure(attempt);
-    const bool requeue = options_.on_throw != on_throw::reject && !consumer().options().no_ack;
-    if (requeue && !is_draining_ && failed_->try_defer(attempt, was_early_retry)) {
-        if (failed_->pauses_after_deferral(failed_before, was_early_retry))
-            co_await pause(mine, task, deadline_after(options_.requeue_pause));
-        co_return;
-    }
-    const bool is_stream = co_await is_from_stream(mine, task);
-    if (requeue)
-        co_await pause(mine, task, failed_->begin_pause(attempt));
-    const auto finish = [&](const auto& settlement) {
-        if (!requeue && handler_.replies())
-            reply_and_settle(task, error_response(why), settlement);
-        else
-            settle(task, settlement);
+/// True if the handler gets the same delivery again.
+asio::awaitable<bool> handler_pool::on_thrown(place& mine, const delivery& task,
+                                              std::exception_ptr thrown) {
+    const handler_failure fault{thrown};
+    if (const auto line = failed_->report(fault); !line.empty())
+        print_to_stderr(line);
+    const bool has_failed_before = std::exchange(mine.has_failed, true);
+    const auto start = [&](consumer_core&, operation_id operation, auto done) {
+        failed_->settle(task.clone(), fault, has_failed_before, operation, std::move(done));
     };
-    if (is_stream)
-        finish(spec::basic::ack{task.delivery_tag()});
-    else if (!requeue)
-        finish(spec::basic::reject{task.delivery_tag(), false});
-    else if (!failed_->requeue(task))
-        warn(late_handler_warning);
-}
+    mine.is_cancellable = true;
+    auto settling = initiate<next_step>(from_.core(), asio::use_awaitable, start);
+    const next_step step = co_await std::move(settling);
+    mine.is_cancellable = false;
 
-/// The header x-stream-offset does not prove that the queue is a stream: a message that was copied
-/// from a stream keeps it.
-asio::awaitable<bool> handler_pool::is_from_stream(place& mine, const delivery& task) {
-    if (!consumer().may_be_from_stream(task.redelivered()))
-        co_return false;
-    if (!consumer().is_certainly_stream() && !consumer().is_stale(task)) {
-        mine.is_cancellable = true;
-        co_await initiate<>(from_.core(), asio::use_awaitable,
-                            [](consumer_core& self, operation_id operation, auto done) {
-                                self.probe_queue_type(operation, std::move(done));
-                            });
-        mine.is_cancellable = false;
+    if (!consumer().is_ending() && step.pause_end != time_point{}) {
+        asio_error cut_short;
+        mine.pause.expires_at(step.pause_end);
+        co_await mine.pause.async_wait(asio::redirect_error(asio::use_awaitable, cut_short));
     }
-    co_return consumer().is_certainly_stream();
-}
-
-asio::awaitable<void> handler_pool::pause(place& mine, const delivery& task, time_point end) {
-    if (is_draining_ || consumer().has_ended() || consumer().is_stale(task))
-        co_return;
-    asio_error cut_short;
-    mine.pause.expires_at(end);
-    co_await mine.pause.async_wait(asio::redirect_error(asio::use_awaitable, cut_short));
+    co_return step.retries && failed_->may_retry(task);
 }
 
 // --- replies
@@ -126,20 +90,31 @@ bool handler_pool::settles_before_reply(const delivery& task) const {
 }
 
 /// Both go on the consumer's channel, so that the broker handles the reply and settlement in order.
-template <class Method>
-void handler_pool::reply_and_settle(const delivery& task, response answer,
-                                    const Method& settlement) {
+/// `settle` returns false if the delivery is stale.
+template <class Settle>
+void handler_pool::reply_and_settle(const delivery& task, response answer, const Settle& settle) {
     const bool settles_first = settles_before_reply(task);
-    if (settles_first && !settle(task, settlement))
+    if (settles_first && !settle())
         return;
     if (const auto fault = publish_reply(*consumer().channel(), task, std::move(answer)))
         fail_call(task, fault);
     if (!settles_first)
-        settle(task, settlement);
+        settle();
 }
 
 void handler_pool::reply(const delivery& task, response answer) {
-    reply_and_settle(task, std::move(answer), spec::basic::ack{task.delivery_tag()});
+    reply_and_settle(task, std::move(answer), [&] { return acknowledge(task); });
+}
+
+void handler_pool::reply_to_failed_calls() {
+    failed_->set_error_reply([weak = weak_from_this()](const delivery& task, std::string_view cause,
+                                                       const std::function<void()>& settle) {
+        if (const auto self = weak.lock())
+            self->reply_and_settle(task, error_response(cause), [&settle] {
+                settle();
+                return true;
+            });
+    });
 }
 
 /// Sends a reply that is larger than any that the broker has accepted so far. If the broker refuses
@@ -147,15 +122,17 @@ void handler_pool::reply(const delivery& task, response answer) {
 /// broker has accepted the reply.
 asio::awaitable<void> handler_pool::reply_on_side_channel(place& mine, const delivery& task,
                                                           response& answer) {
-    if (!task.properties().reply_to || consumer().is_stale(task))
-        co_return acknowledge(task);
+    if (!task.properties().reply_to || consumer().is_stale(task)) {
+        acknowledge(task);
+        co_return;
+    }
     const auto size = answer.body.size();
     const bool settles_first = settles_before_reply(task);
     bool is_sent = false;
     failure unsendable;
     const auto send = [&](channel_core& side) {
         is_sent = true;
-        if (!settles_first || settle(task, spec::basic::ack{task.delivery_tag()}))
+        if (!settles_first || acknowledge(task))
             unsendable = publish_reply(side, task, std::move(answer));
     };
     const auto start = [&send](consumer_core& self, operation_id operation, auto done) {

@@ -11,6 +11,7 @@ void loop_consumers::add(std::uint64_t number, std::shared_ptr<consumer_core> co
     auto& consumer = consumers_[number];
     consumer.number = number;
     consumer.core = std::move(core);
+    consumer.is_no_ack = consumer.core->options().no_ack;
     consumer.program = std::move(program);
     if (const auto& retries = consumer.program.retries)
         consumer.failed = std::make_shared<failed_deliveries>(consumer.core, *retries);
@@ -81,16 +82,28 @@ void loop_consumers::follow_channel(entry& consumer) {
 /// batch.
 void loop_consumers::hand_over(entry& consumer, delivery message) {
     record_origin(message.channel());
-    thread_.loop.post([this, &consumer, is_settled = consumer.core->options().no_ack,
-                       message = std::move(message)]() mutable {
-        if (is_stopped_ || (!is_settled && consumer.channel->why_ended().get()))
-            return;
+    auto job = [this, &consumer, message = std::move(message)]() mutable {
+        call_program(consumer, std::move(message));
+    };
+    if (consumer.failed)
+        run_in_order(consumer, std::move(job));
+    else
+        thread_.loop.post(std::move(job));
+}
+
+/// Runs on the loop's thread. A message that could not be saved comes with an earlier tag.
+void loop_consumers::call_program(entry& consumer, delivery&& message) {
+    if (is_stopped_ || (!consumer.is_no_ack && consumer.channel->why_ended().get()))
+        return;
+    if (arrival_of(message) <= consumer.retrying.returned_at)
+        return thread_.post(
+            [&consumer, message = std::move(message)] { consumer.core->give_back(message); });
+    if (message.delivery_tag() > consumer.last_seen_tag.load(std::memory_order_relaxed))
         consumer.last_seen_tag.store(message.delivery_tag(), std::memory_order_relaxed);
-        if (consumer.failed)
-            call_and_catch(consumer, std::move(message));
-        else
-            call_and_rethrow(consumer, std::move(message));
-    });
+    if (consumer.failed)
+        call_and_catch(consumer, std::move(message));
+    else
+        call_and_rethrow(consumer, std::move(message));
 }
 
 void loop_consumers::complete_batch(entry& consumer, std::size_t bytes) {
@@ -103,8 +116,13 @@ void loop_consumers::complete_batch(entry& consumer, std::size_t bytes) {
         bytes += message.size();
         hand_over(consumer, std::move(message));
     }
-    thread_.loop.post(
-        [this, &consumer] { thread_.post([this, &consumer] { await_delivery(consumer); }); });
+    const auto finish = [this, &consumer] {
+        thread_.post([this, &consumer] { await_delivery(consumer); });
+    };
+    if (consumer.failed)
+        run_in_order(consumer, finish);
+    else
+        thread_.loop.post(finish);
 }
 
 void loop_consumers::end(entry& consumer, const failure& reason) {
@@ -118,8 +136,7 @@ void loop_consumers::remove_if_finished(const entry& consumer) {
     if (!consumer.has_ended)
         return;
     if (const auto& channel = consumer.channel) {
-        if (!channel->reason() &&
-            channel->owner().machine().unacknowledged_count(channel->id()) != 0)
+        if (!channel->reason() && consumer.core->unsettled_count() != 0)
             return;
         by_epoch_.erase(channel->id().epoch);
     }

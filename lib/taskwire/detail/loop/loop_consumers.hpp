@@ -2,6 +2,7 @@
 
 #include <atomic>
 #include <cstdint>
+#include <deque>
 #include <functional>
 #include <map>
 #include <memory>
@@ -66,21 +67,31 @@ class loop_consumers {
     }
 
   private:
+    /// After an exception, the rest of a consumer's batch waits until the strand has decided what
+    /// follows. Only the loop's thread uses this.
+    struct retry_state {
+        bool has_thrown = false;
+        bool is_suspended = false;
+        std::deque<callback<>> waiting_jobs;
+        time_point returned_at = time_point::min(); ///< see `failed_deliveries::returned_at`
+    };
     struct entry {
         std::uint64_t number = 0;
         std::shared_ptr<consumer_core> core;
+        bool is_no_ack = false;
         handlers program;
         std::shared_ptr<channel_core> channel{};      ///< the channel of the last batch
         std::atomic<std::uint64_t> last_seen_tag = 0; ///< on that channel; the loop writes it
         std::uint64_t finished_tag = 0; ///< `last_seen_tag` after the last whole batch
         bool has_ended = false;
         std::shared_ptr<failed_deliveries> failed; ///< only with `handlers::retries`
-        bool has_thrown = false;                   ///< only on the loop's thread
+        retry_state retrying;
     };
 
     void await_delivery(entry& consumer);
     void follow_channel(entry& consumer);
     void hand_over(entry& consumer, delivery message);
+    void call_program(entry& consumer, delivery&& message);
     void complete_batch(entry& consumer, std::size_t bytes);
     void end(entry& consumer, const failure& reason);
     void remove_if_finished(const entry& consumer);
@@ -89,8 +100,11 @@ class loop_consumers {
     void call_and_rethrow(entry& consumer, delivery&& message);
     void report_if_unsettled(delivery_id message, const std::string& cause);
     void call_and_catch(entry& consumer, delivery&& message);
-    void on_thrown(const entry& consumer, const delivery_attempt& attempt,
-                   const std::string& cause);
+    void on_thrown(entry& consumer, delivery message, const handler_failure& thrown);
+    void pause(entry& consumer, delivery message, time_point end);
+    void resume(entry& consumer, std::optional<delivery> retried);
+    void run_in_order(entry& consumer, callback<> job);
+    void run_waiting_job(entry& consumer);
     entry* holder_of(delivery_id message) const;
 
     client_core& client_;

@@ -216,7 +216,8 @@ void loop_core::shut_down(std::chrono::milliseconds drain_timeout) {
     client_->queue().records().on_log = nullptr; // a warning of lost attempts then goes to stderr
     client_->limit_commit_wait(deadline_after(drain_timeout));
     close(drain_timeout);
-    flush_.wait([this](std::size_t) { thread_.resume_caller(); });
+    if (client_->queue().records().copies.expired()) // else the disconnect waits for them
+        flush_.wait([this](std::size_t) { thread_.resume_caller(); });
     client_->wait_closed(0, [this](const failure&) {
         thread_.resume_caller();
         thread_.stop();

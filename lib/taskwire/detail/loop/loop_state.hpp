@@ -167,7 +167,7 @@ struct loop_client::state {
     /// Postpones the deadline by the time of the flush, which has a limit of its own.
     void shut_down(time_point& deadline) {
         const auto command = [this] { core.shut_down(shutdown_time_max / 2); };
-        if (unconfirmed_count == 0)
+        if (unconfirmed_count == 0 && !status().has_made_copies)
             thread->post(command);
         else
             deadline += thread->post_and_wait(command);

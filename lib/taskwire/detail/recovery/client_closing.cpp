@@ -4,6 +4,8 @@
 #include <algorithm>
 #include <utility>
 
+#include <taskwire/detail/async/pending_copies.hpp>
+
 namespace taskwire::detail {
 
 bool client_core::flush(flush_scope scope, flush_callback done) {
@@ -75,6 +77,14 @@ void client_core::close_at_once(operation_id operation, close_callback done) {
     closing_ = operation;
     closing_waiters_.complete_all({});
     if (close_delays_.empty())
+        stop_after_copies();
+}
+
+/// The copies come last, because the consumers go on during the other delays.
+void client_core::stop_after_copies() {
+    if (const auto copies = queue_->records().copies.lock(); copies && !has_ended())
+        copies->flush([self = shared_from_this()] { self->stop(); });
+    else
         stop();
 }
 
@@ -104,7 +114,7 @@ void client_core::allow_close(operation_id operation, const failure& unfinished)
     if (closing_ && !unfinished_)
         unfinished_ = unfinished;
     if (closing_ && close_delays_.empty())
-        stop();
+        stop_after_copies();
 }
 
 } // namespace taskwire::detail

@@ -3,6 +3,7 @@
 #include <random>
 #include <utility>
 
+#include <taskwire/detail/async/pending_copies.hpp>
 #include <taskwire/detail/publishing/confirm_watch.hpp>
 #include <taskwire/detail/session/channel_core.hpp>
 #include <taskwire/detail/session/session.hpp>
@@ -79,6 +80,10 @@ void client_core::start(operation_id operation, close_callback opened) {
     if (options_.connect.endpoints.empty())
         return stop(
             {make_error_code(asio::error::invalid_argument), "no endpoint is given", false, {}});
+    queue_->records().make_second_session = [weak = weak_from_this()] {
+        const auto self = weak.lock();
+        return self ? self->make_second_session() : nullptr;
+    };
     restoration_.start(now());
     execute_actions();
 }
@@ -98,6 +103,19 @@ void client_core::execute(const restoration_action::connect& /*action*/) {
         if (self->session_ == of)
             self->on_attempted(what);
     });
+}
+
+/// The program's callbacks and the client's status describe only the first connection.
+std::shared_ptr<session> client_core::make_second_session() const {
+    auto options = options_.connect;
+    options.endpoints = {options_.connect.endpoints[restoration_.endpoint()]};
+    options.protocol.credentials.password = secret_.next();
+    auto& name = options.protocol.connection_name;
+    name += name.empty() ? "failed messages" : " (failed messages)";
+    options.on_blocked = nullptr;
+    options.on_connected = nullptr;
+    return std::make_shared<session>(std::make_shared<completion_queue>(get_strand()),
+                                     std::move(options), host_);
 }
 
 void client_core::notify_outage() {
@@ -143,6 +161,8 @@ void client_core::execute(const restoration_action::give_up& action) {
                         reason_};
     if (closing_ && !close_delays_.empty() && reason_->code && !unfinished_)
         unfinished_ = fault;
+    if (const auto copies = queue_->records().copies.lock())
+        copies->give_up();
     requests_.forget_channels();
     if (session_)
         session_->close(0, {});

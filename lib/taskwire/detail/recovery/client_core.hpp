@@ -119,6 +119,7 @@ class client_core : public std::enable_shared_from_this<client_core> {
     std::shared_ptr<client_core> running() { return loops_.hold(*this); }
     void abandon();
     void execute(const restoration_action::connect& action);
+    std::shared_ptr<session> make_second_session() const;
     void on_attempted(const failure& result);
     void notify_outage();
     void execute(const restoration_action::give_up& action);
@@ -129,6 +130,7 @@ class client_core : public std::enable_shared_from_this<client_core> {
 
     // client_closing.cpp
     void delay_close_by_flush(flush_callback on_flushed);
+    void stop_after_copies();
     failure take_close_result();
 
     // client_actions.cpp

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include <taskwire/detail/recovery/client_core.hpp>
+#include <taskwire/detail/recovery/fetch_saver.hpp>
 #include <taskwire/detail/session/channel_core.hpp>
 #include <taskwire/detail/session/session.hpp>
 
@@ -15,6 +16,14 @@ client_requests::client_requests(client_core& client)
 void client_requests::forget_channels() {
     spare_ = nullptr;
     getters_.clear();
+    for (const auto& [queue, each] : savers_)
+        each->saver().on_interrupted();
+}
+
+void client_requests::abandon() {
+    const auto dropped = std::exchange(waiting_, {});
+    for (const auto& [queue, each] : savers_)
+        each->hold_waiters().abandon();
 }
 
 void client_requests::make_room() {
@@ -95,6 +104,9 @@ void client_requests::fail_waiting(time_point due_by, const failure& reason) {
 }
 
 bool client_requests::cancel_waiting(operation_id operation) {
+    for (const auto& [queue, each] : savers_)
+        if (each->hold_waiters().cancel(operation))
+            return true;
     const auto found = std::ranges::find(waiting_, operation, &waiting_request::operation);
     if (found == waiting_.end())
         return false;
@@ -171,6 +183,8 @@ client_requests::member_sender client_requests::sender_for(member_id member) {
 void client_requests::get(proto::encoded_method method, operation_id operation,
                           reply_callback done) {
     std::string queue{proto::decoded<spec::basic::get>(method.arguments).queue};
+    if (answer_from_saver(queue, method, operation, done))
+        return;
     std::erase_if(getters_, [this](const auto& each) {
         if (each.second.channel->reason())
             leave(each.second.channel);
@@ -189,23 +203,64 @@ void client_requests::get(proto::encoded_method method, operation_id operation,
         channel->owner().set_quorum_possible(
             channel->id(), declared_queue{client_.restoration_.topology(), queue}.may_be_quorum);
         const auto epoch = channel->id().epoch;
-        ++getters_.try_emplace(epoch, getter{std::move(queue), channel})
-              .first->second.pending_count;
-        channel->request(method, operation,
-                         [this, owner, method, channel_id = channel->id(), done = std::move(done)](
-                             const failure& fault, const proto::event::reply* reply) mutable {
-                             record(channel_id, method, fault, reply);
-                             if (const auto found = getters_.find(channel_id.epoch);
-                                 found != getters_.end())
-                                 --found->second.pending_count;
-                             leave_getter(channel_id, !fault);
-                             done(fault, reply);
-                         });
+        ++getters_.try_emplace(epoch, getter{queue, channel}).first->second.pending_count;
+        channel->request(
+            method, operation,
+            [this, owner, method, queue, operation, channel_id = channel->id(),
+             done = std::move(done)](const failure& fault,
+                                     const proto::event::reply* reply) mutable {
+                record(channel_id, method, fault, reply);
+                if (const auto found = getters_.find(channel_id.epoch); found != getters_.end())
+                    --found->second.pending_count;
+                leave_getter(channel_id, !fault);
+                if (!fault && !proto::decoded<spec::basic::get>(method.arguments).no_ack &&
+                    is_intercepted(queue, *reply))
+                    get(std::move(method), operation, std::move(done));
+                else
+                    done(fault, reply);
+            });
     };
     if (known != getters_.end())
         use({}, std::shared_ptr{known->second.channel});
     else
         with_channel(operation, std::move(use));
+}
+
+/// True if the request waits for a copy, or has got a message whose copy was refused.
+bool client_requests::answer_from_saver(const std::string& queue, proto::encoded_method& method,
+                                        operation_id operation, reply_callback& done) {
+    const auto found = savers_.find(queue);
+    if (found == savers_.end())
+        return false;
+    fetch_saver& fetches = *found->second;
+    fetches.saver().on_interrupted();
+    if (!fetches.is_holding())
+        return fetches.answer_with_unsaved(client_.session_->machine(), done);
+    fetches.hold_waiters().add(
+        operation, [this, owner = client_.shared_from_this(), method = std::move(method), operation,
+                    done = std::move(done)](const failure& cancelled) mutable {
+            if (cancelled)
+                return done(cancelled, nullptr);
+            owner->queue().push([this, owner, method = std::move(method), operation,
+                                 done = std::move(done)]() mutable {
+                request(std::move(method), operation, std::move(done));
+            });
+        });
+    return true;
+}
+
+bool client_requests::is_intercepted(const std::string& queue, const proto::event::reply& reply) {
+    if (!client_.queue().records().saves_at_delivery_limit || !fetch_saver::is_near_limit(reply))
+        return false;
+    session& connection = *client_.session_;
+    auto* const channel = connection.find(reply.channel);
+    const declared_queue declared{client_.restoration_.topology(), queue};
+    if (channel == nullptr || !limit_watch::applies_to(declared, connection.facts()))
+        return false;
+    auto& fetches = savers_[queue];
+    if (!fetches)
+        fetches = fetch_saver::make(client_.queue(), queue);
+    return fetches->intercept(*channel, reply, declared);
 }
 
 /// Releases a basic.get channel once it has no request in flight and no unsettled delivery. While
@@ -233,6 +288,10 @@ template <class Method>
 settle_result client_requests::settle(proto::channel_id channel, const Method& method) {
     if (!client_.session_)
         return settle_result::stale;
+    for (const auto& [queue, each] : savers_)
+        if (const auto result =
+                each->saver().before_settlement({channel, method.delivery_tag}, requeues(method)))
+            return *result;
     const auto result = to_settle_result(client_.session_->send(channel, method));
     leave_getter(channel, true);
     return result;

@@ -18,6 +18,7 @@
 namespace taskwire::detail {
 
 class client_core;
+class fetch_saver;
 
 /// The requests of a client: it finds a channel for each, and records what they declare or bind.
 ///
@@ -46,7 +47,7 @@ class client_requests {
     void fail_waiting(time_point due_by, const failure& reason);
     bool cancel_waiting(operation_id operation);
     /// Drops their handlers uncalled: the io_context is being destroyed.
-    void abandon() { const auto dropped = std::exchange(waiting_, {}); }
+    void abandon();
 
   private:
     /// A channel on which basic.get is under way, or has brought messages that are not settled. It
@@ -67,6 +68,9 @@ class client_requests {
     void watch_waiting();
     void send(proto::encoded_method method, operation_id operation, reply_callback done);
     void get(proto::encoded_method method, operation_id operation, reply_callback done);
+    bool answer_from_saver(const std::string& queue, proto::encoded_method& method,
+                           operation_id operation, reply_callback& done);
+    bool is_intercepted(const std::string& queue, const proto::event::reply& reply);
     void record(proto::channel_id channel, const proto::encoded_method& method,
                 const failure& fault, const proto::event::reply* reply);
     void with_channel(operation_id operation, channel_callback use);
@@ -78,6 +82,8 @@ class client_requests {
     client_core& client_;
     std::shared_ptr<channel_core> spare_;     ///< for the next request
     std::map<std::uint64_t, getter> getters_; ///< by the epoch of their channel
+    /// By queue; only for those that have delivered a message near its delivery limit.
+    std::map<std::string, std::shared_ptr<fetch_saver>> savers_;
     std::deque<waiting_request> waiting_;
     asio::steady_timer timer_;
     bool records_members_ = true;

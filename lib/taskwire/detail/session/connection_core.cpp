@@ -1,5 +1,6 @@
 #include <taskwire/detail/session/connection_core.hpp>
 
+#include <taskwire/detail/async/pending_copies.hpp>
 #include <taskwire/detail/session/session.hpp>
 
 namespace taskwire::detail {
@@ -40,8 +41,13 @@ void connection_core::request(proto::channel_id where, proto::encoded_method met
     behind().request(where, std::move(method), operation, std::move(done));
 }
 
+/// The caller waits for the end itself, so a cancellation leaves the close running.
 void connection_core::close(operation_id operation, close_callback done) {
-    behind().close(operation, std::move(done));
+    const auto copies = queue_->records().copies.lock();
+    if (!copies)
+        return behind().close(operation, std::move(done));
+    behind().report_close(operation, std::move(done));
+    copies->flush([self = behind().shared_from_this()] { self->close(0, {}); });
 }
 
 void connection_core::wait_closed(operation_id operation, close_callback done) {

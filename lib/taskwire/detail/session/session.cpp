@@ -326,12 +326,16 @@ void session::close_channel(proto::channel_id where) {
     after_command();
 }
 
-void session::close(operation_id operation, close_callback done) {
+void session::report_close(operation_id operation, close_callback done) {
     if (done)
         wait_closed(operation, [done = std::move(done)](const failure& ending) mutable {
             const auto unread = close_outcome(ending.reason);
             done(unread ? unread : ending);
         });
+}
+
+void session::close(operation_id operation, close_callback done) {
+    report_close(operation, std::move(done));
     untried_.clear(); // the end of this host must not lead to the next one
     options_.endpoints.resize(std::min(options_.endpoints.size(), endpoint_ + 1));
     if (state_ == state::connecting) {

@@ -96,6 +96,8 @@ class session final : public connection_core, public std::enable_shared_from_thi
                                   const offered_body& body);
     void close_channel(proto::channel_id where);
     void close(operation_id operation, close_callback done);
+    /// Calls back like `close`, which the caller starts later. `done` may be empty.
+    void report_close(operation_id operation, close_callback done);
     /// Ends an open connection at once, as if it were lost.
     void drop(errc reason) {
         machine_.on_lost(reason);
@@ -132,6 +134,8 @@ class session final : public connection_core, public std::enable_shared_from_thi
     std::uint64_t written_bytes() const { return counted().bytes_sent; }
     counters read_counters() const;
     time_point last_traffic_at() const { return moved_at_; }
+    /// With the user and the virtual host, but without the password once it has logged in.
+    const proto::connection_options& login() const { return options_.protocol; }
     const proto::connection& machine() const { return machine_; }
     /// Why the connection has ended; nullptr while it has not.
     const std::shared_ptr<const close_reason>& reason() const { return reason_; }

@@ -40,12 +40,13 @@ std::string utc_text(std::uint64_t time_s) {
     using namespace std::chrono;
     const sys_seconds instant{seconds{to_signed(time_s)}};
     const year_month_day date{floor<days>(instant)};
-    const hh_mm_ss clock{instant - floor<days>(instant)};
+    const hh_mm_ss time_of_day{instant - floor<days>(instant)};
     std::array<char, 80> text{};
-    (void)std::snprintf(text.data(), text.size(), "%04d-%02u-%02uT%02d:%02d:%02dZ", int{date.year()},
-                  unsigned{date.month()}, unsigned{date.day()},
-                  static_cast<int>(clock.hours().count()), static_cast<int>(clock.minutes().count()),
-                  static_cast<int>(clock.seconds().count()));
+    (void)std::snprintf(text.data(), text.size(), "%04d-%02u-%02uT%02d:%02d:%02dZ",
+                        int{date.year()}, unsigned{date.month()}, unsigned{date.day()},
+                        static_cast<int>(time_of_day.hours().count()),
+                        static_cast<int>(time_of_day.minutes().count()),
+                        static_cast<int>(time_of_day.seconds().count()));
     return text.data();
 }
 

@@ -10,8 +10,10 @@ namespace {
 /// Checks all arguments of basic.consume, and returns x-priority.
 std::int64_t read_consumer_priority(table arguments, const queue& source) {
     const auto entity = label("queue", source.name);
-    // A recovering client probes for a stream with this argument.
-    require_valid_argument(!arguments.find("x-stream-offset"), "x-stream-offset", entity);
+    // A consumer learns the queue's type from this refusal.
+    require_valid_argument(!arguments.find("x-stream-offset"), "x-stream-offset",
+                           entity + " of queue type rabbit_" + source.settings.type.value_or("") +
+                               "_queue");
     const auto timeout = take_argument<std::uint64_t>(arguments, "x-consumer-timeout", entity);
     require_valid_argument(!timeout || source.settings.is_quorum(), "x-consumer-timeout", entity);
     const auto priority = take_argument<std::int64_t>(arguments, "x-priority", entity);

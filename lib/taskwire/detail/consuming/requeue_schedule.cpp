@@ -1,0 +1,152 @@
+#include <taskwire/detail/consuming/requeue_schedule.hpp>
+
+#include <algorithm>
+
+namespace taskwire::detail {
+namespace {
+
+/// Well below the 30 minutes within which RabbitMQ expects an acknowledgement.
+constexpr std::chrono::milliseconds deferral_max = std::chrono::minutes{5};
+/// A shorter deferral would be over before the broker has sent the next message.
+constexpr std::chrono::milliseconds deferral_min{10};
+
+} // namespace
+
+time_point requeue_schedule::add(const delivery& message, bool has_failed_before,
+                                 bool was_early_retry) {
+    const auto pause_end =
+        earliest_requeue(options_, message, consumer_->limits_of_retries(), now());
+    if (!message.redelivered() || deferred_.size() >= options_.deferred_count_max ||
+        consumer_->is_ending()) {
+        add_at(message, pause_end);
+        return pause_end;
+    }
+    defer(message, pause_end, was_early_retry);
+    // If every message fails, a pause keeps the handler from deferring the queue at full speed.
+    const bool pauses = has_failed_before && !was_early_retry && deferred_.size() > 1;
+    return pauses ? deadline_after(options_.requeue_pause) : time_point{};
+}
+
+void requeue_schedule::add_after_pause(delivery_id message) {
+    if (!consumer_->options().no_ack)
+        add_at(message, deadline_after(options_.requeue_pause));
+}
+
+void requeue_schedule::add_at(delivery_id message, time_point due) {
+    if (consumer_->is_ending())
+        return requeue(message);
+    paused_.emplace(due, message);
+    hold(message, due);
+}
+
+/// Each of the other deferred deliveries can take up one `requeue_pause`. Holding this one for
+/// twice their sum leaves half of the time to healthy messages.
+void requeue_schedule::defer(const delivery& message, time_point pause_end, bool was_early_retry) {
+    const auto pauses = static_cast<std::chrono::milliseconds::rep>(2 * deferred_.size() + 1);
+    const auto unit = std::clamp(options_.requeue_pause, deferral_min, deferral_max);
+    const auto earliest = std::max(pause_end, deadline_after(deferral_min));
+    const auto due =
+        std::max(earliest, std::min(deadline_after(std::min(unit * pauses, deferral_max)),
+                                    latest_requeue(message, consumer_->limits_of_retries())));
+    const bool uses_prefetch = message.consumer_tag() == consumer_->consumer_tag();
+    deferred_.push_back({.id = message,
+                         .due = due,
+                         .earliest = earliest,
+                         .uses_prefetch = uses_prefetch,
+                         .failed_early_retry = was_early_retry});
+    hold(message, due);
+    if (uses_prefetch)
+        renew_prefetch_if_used_up();
+}
+
+void requeue_schedule::hold(delivery_id message, time_point due) {
+    note_hold(due);
+    held_.insert(message);
+    if (held_.size() == 1 || due < timer_.expiry())
+        arm_timer();
+}
+
+void requeue_schedule::renew_prefetch_if_used_up() {
+    const auto used = std::ranges::count(deferred_, true, &deferred_delivery::uses_prefetch);
+    const auto prefetch = consumer_->options().prefetch_count;
+    const bool leaves_handlers_idle = prefetch != 0 && prefetch - used < options_.concurrency;
+    if (!leaves_handlers_idle || consumer_->has_ready() || !consumer_->may_overlap())
+        return;
+    for (auto& each : deferred_)
+        each.uses_prefetch = false;
+    consumer_->renew_prefetch();
+}
+
+/// A requeued message cannot be recognised, so the next redeliveries count as the early retries.
+bool requeue_schedule::count_early_retry(bool is_redelivered) {
+    if (early_retries_ == 0 || !is_redelivered)
+        return false;
+    --early_retries_;
+    return true;
+}
+
+/// A success suggests that an outage is over, so each deferred delivery gets one early retry.
+/// Deliveries that have failed their early retry get another only when a redelivery succeeds, two
+/// of them per success. The retries then multiply quickly if they succeed, and stop if they fail.
+void requeue_schedule::bring_forward(bool is_redelivered) {
+    count_early_retry(is_redelivered);
+    int further_retries = is_redelivered ? 2 : 0;
+    bool has_changed = false;
+    for (auto& each : deferred_) {
+        if (each.due <= each.earliest || (each.failed_early_retry && further_retries == 0))
+            continue;
+        further_retries -= each.failed_early_retry ? 1 : 0;
+        each.due = each.earliest;
+        each.is_brought_forward = has_changed = true;
+    }
+    if (has_changed)
+        arm_timer();
+}
+
+/// RabbitMQ 4.3 counts a reject as a failure, but not a nack.
+void requeue_schedule::requeue(delivery_id message) {
+    held_.erase(message);
+    if (consumer_->leaves_requeues_to_close())
+        return;
+    const auto [channel, tag] = message;
+    if (options_.on_throw == on_throw::requeue_uncounted)
+        consumer_->settle(channel, spec::basic::nack{tag, false, true});
+    else
+        consumer_->settle(channel, spec::basic::reject{tag, true});
+}
+
+/// Also forgets the deferred deliveries that the broker has taken back.
+void requeue_schedule::requeue_due() {
+    if (consumer_->has_ended() && now() < holds_until_)
+        was_holding_at_end_ = true;
+    const auto due_by = consumer_->has_ended() ? never : now();
+    std::erase_if(deferred_, [&](const deferred_delivery& each) {
+        if (each.due > due_by && !consumer_->is_stale(each.id))
+            return false;
+        requeue(each.id);
+        // The count is capped, because a retry that goes to another consumer never decrements it.
+        if (each.due <= due_by && each.is_brought_forward &&
+            early_retries_ < options_.deferred_count_max)
+            ++early_retries_;
+        return true;
+    });
+    while (!paused_.empty() && paused_.begin()->first <= due_by)
+        requeue(paused_.extract(paused_.begin()).mapped());
+    arm_timer();
+}
+
+void requeue_schedule::arm_timer() {
+    timer_.cancel();
+    if (held_.empty())
+        return;
+    auto due = paused_.empty() ? never : paused_.begin()->first;
+    for (const auto& each : deferred_)
+        due = std::min(due, each.due);
+    timer_.expires_at(due);
+    timer_.async_wait([weak = weak_from_this()](std::error_code stopped) {
+        if (const auto self = weak.lock(); self && !stopped)
+            self->requeue_due();
+    });
+}
+
+} // namespace taskwire::detail

@@ -1,0 +1,77 @@
+#pragma once
+
+#include <map>
+#include <memory>
+#include <set>
+#include <vector>
+
+#include <asio/steady_timer.hpp>
+
+#include <taskwire/detail/consuming/consumer_core.hpp>
+#include <taskwire/detail/consuming/delivery_order.hpp>
+
+namespace taskwire::detail {
+
+/// The failed deliveries of one consumer that wait for their requeue.
+///
+/// The broker requeues a message at the head of its queue, so other messages get through only while
+/// the consumer holds it. A delivery that has failed repeatedly is therefore *deferred*: it is held
+/// for longer, and does not count against the prefetch.
+/// *Thread safety*: only on the strand.
+class requeue_schedule : public std::enable_shared_from_this<requeue_schedule> {
+  public:
+    requeue_schedule(std::shared_ptr<consumer_core> consumer, const run_options& options)
+        : consumer_(std::move(consumer)), options_(options), timer_(consumer_->get_strand()) {}
+
+    void set_concurrency(std::uint16_t count) { options_.concurrency = count; }
+
+    /// Call it for each failure. True if the attempt was an early retry.
+    bool count_early_retry(bool is_redelivered);
+    /// Defers a delivery, or else holds it for a pause. Returns the time until which its handler
+    /// should pause.
+    time_point add(const delivery& message, bool has_failed_before, bool was_early_retry);
+    void add_after_pause(delivery_id message);
+    void add_at(delivery_id message, time_point due);
+    /// Requeues a delivery now, unless the close has to.
+    void requeue(delivery_id message);
+    /// Requeues those that are due, or all if the consumer has ended.
+    void requeue_due();
+    void on_success(bool is_redelivered) {
+        if (early_retries_ != 0 || !deferred_.empty()) [[unlikely]]
+            bring_forward(is_redelivered);
+    }
+
+    bool is_empty() const { return held_.empty(); }
+    bool contains(delivery_id message) const { return held_.contains(message); }
+    /// The consumer holds a failed delivery until then.
+    void note_hold(time_point end) { holds_until_ = std::max(holds_until_, end); }
+    bool was_holding_at_end() const { return was_holding_at_end_; }
+
+  private:
+    struct deferred_delivery {
+        delivery_id id;
+        time_point due;
+        time_point earliest; ///< a success can bring `due` forward to this
+        bool uses_prefetch = false;
+        bool failed_early_retry = false; ///< so an outage is an unlikely cause
+        bool is_brought_forward = false;
+    };
+
+    void defer(const delivery& message, time_point pause_end, bool was_early_retry);
+    void renew_prefetch_if_used_up();
+    void bring_forward(bool is_redelivered);
+    void hold(delivery_id message, time_point due);
+    void arm_timer();
+
+    std::shared_ptr<consumer_core> consumer_;
+    run_options options_;
+    std::multimap<time_point, delivery_id> paused_; ///< by the time of their requeue
+    std::vector<deferred_delivery> deferred_;
+    std::set<delivery_id, delivery_order> held_; ///< of both kinds
+    asio::steady_timer timer_;
+    std::size_t early_retries_ = 0; ///< requeued before their time, and not handled again yet
+    time_point holds_until_{};      ///< the end of the latest pause or deferral
+    bool was_holding_at_end_ = false;
+};
+
+} // namespace taskwire::detail

@@ -1,0 +1,293 @@
+#include <stdexcept>
+
+#include "services.hpp"
+#include "watched_queue.hpp"
+
+/// Messages that RabbitMQ 4's default delivery limit would discard.
+namespace taskwire::test {
+namespace {
+
+bool has_default_limit(const watched_queue& jobs) {
+    const auto properties = asio_api{jobs.broker.options()}.server_properties();
+    return detail::version_of(properties) >= detail::broker_version{4, 0, 0};
+}
+
+bool mentions(std::string_view text, std::string_view words) {
+    return text.find(words) != std::string_view::npos;
+}
+
+/// A test broker whose queue "jobs" has the message "tired" on its last attempt.
+struct tired_message_broker : testing::broker {
+    tired_message_broker() : broker(patience) {
+        declare_queue("jobs", quorum_queue);
+        fill("jobs", {"tired"});
+        const blocking::client client{options()};
+        for (int count = 0; count < 20; ++count)
+            client.reject(client.request(spec::basic::get{"jobs"}).message, /*requeue=*/true);
+    }
+    client_options silent_options() const {
+        auto result = options();
+        result.connect.on_log = [](auto...) {};
+        return result;
+    }
+};
+
+TEST_SUITE("contract") {
+    TEST_CASE_TEMPLATE("a message on its last attempt is saved, and the program never sees it", Api,
+                       asio_api, blocking_api, loop_api) {
+        for (const bool fetches : {false, true}) {
+            watched_queue jobs;
+            if (!has_default_limit(jobs))
+                return;
+            jobs.fill_with_requeued(jobs.queue, {"twin", "twin", "twin"}, 20);
+            jobs.fill(jobs.queue, {"fresh"});
+            Api program{jobs.program_options()};
+            if (!fetches)
+                program.consume(jobs.queue, {});
+            const auto first = fetches ? program.get(jobs.queue) : next_of(program);
+            CHECK(first.body() == "fresh");
+            program.ack(first);
+            program.close();
+
+            CHECK(mentions(jobs.errors.await(3).back(), "saved a message in '" + jobs.failed));
+            jobs.await_count(jobs.failed, 3);
+            const auto copy = jobs.client.request(spec::basic::get{jobs.failed}).message;
+            CHECK(copy.body() == "twin");
+            CHECK(copy.properties().message_id == "id");
+            CHECK(copy.headers().get<std::string_view>("task-error") == "limit: requeued 20 times");
+            CHECK(copy.headers().get<std::string_view>("task-queue") == jobs.queue);
+            CHECK(copy.delivery_count() == 0);
+            CHECK(jobs.count_of(jobs.queue) == 0);
+        }
+    }
+
+    TEST_CASE_TEMPLATE("nothing is saved below the limit, or if the program has chosen otherwise",
+                       Api, asio_api, blocking_api, loop_api) {
+        const auto check_handed_over = [](int count, const table& arguments, bool consumer_saves,
+                                          bool client_saves) {
+            watched_queue jobs{table{arguments}.append("x-queue-type", "quorum")};
+            jobs.fill_with_requeued(jobs.queue, {"job"}, count);
+            auto options = jobs.program_options();
+            options.connect.save_at_delivery_limit = client_saves;
+            Api program{options};
+            program.declare(jobs.declaration());
+            program.consume(jobs.queue, {.save_at_delivery_limit = consumer_saves});
+            CHECK(std::cmp_equal(next_of(program).delivery_count(), count));
+            program.close();
+            CHECK_FALSE(jobs.has_failed_queue());
+        };
+        check_handed_over(19, {}, true, true);
+        check_handed_over(20, {}, false, true);
+        check_handed_over(20, {}, true, false);
+        check_handed_over(20, {{"x-delivery-limit", 20}}, true, true);
+        check_handed_over(20, {{"x-dead-letter-exchange", "amq.fanout"}}, true, true);
+    }
+
+    TEST_CASE_TEMPLATE("a higher limit that the client does not know costs one copy", Api, asio_api,
+                       blocking_api, loop_api) {
+        watched_queue jobs{{{"x-queue-type", "quorum"}, {"x-delivery-limit", 100}}};
+        if (!has_default_limit(jobs))
+            return;
+        jobs.fill_with_requeued(jobs.queue, {"job"}, 20);
+        Api program{jobs.program_options()};
+        program.consume(jobs.queue, {});
+        for (const std::uint64_t count : {21U, 22U, 23U}) {
+            const auto job = next_of(program);
+            CHECK(job.delivery_count() == count);
+            program.reject(job, /*requeue=*/true);
+        }
+        program.close();
+        CHECK(jobs.count_of(jobs.failed) == 1);
+    }
+
+    TEST_CASE_TEMPLATE("a count that was copied into a classic queue does not loop", Api, asio_api,
+                       blocking_api, loop_api) {
+        // The broker's refusal is too short to show the type of a queue with a long name.
+        for (const std::size_t padding : {0U, 150U}) {
+            watched_queue jobs{{}};
+            if (!has_default_limit(jobs))
+                return;
+            const auto queue = jobs.queue + std::string(padding, 'x');
+            jobs.declared.insert(jobs.declared.end(), {queue, queue + ".failed"});
+            jobs.client.request(spec::queue::declare{.queue = queue});
+            jobs.fill(queue, {"job"}, {.headers = table{{"x-delivery-count", 20}}});
+            Api program{jobs.program_options()};
+            program.consume(queue, {});
+            program.reject(next_of(program), /*requeue=*/true);
+            const auto job = next_of(program);
+            CHECK(job.redelivered());
+            program.ack(job);
+            program.close();
+            CHECK(jobs.count_of(queue + ".failed") == (padding == 0 ? 0U : 1U));
+            CHECK(jobs.count_of(queue) == 0);
+        }
+    }
+
+    TEST_CASE_TEMPLATE("a message whose copy is refused goes to the program, and is not discarded",
+                       Api, asio_api, blocking_api, loop_api) {
+        for (const bool fetches : {false, true}) {
+            watched_queue jobs;
+            if (!has_default_limit(jobs))
+                return;
+            jobs.refuse_copies();
+            jobs.fill_with_requeued(jobs.queue, {"job"}, 20);
+            Api program{jobs.program_options()};
+            if (!fetches)
+                program.consume(jobs.queue, {});
+            const auto next = [&] { return fetches ? program.get(jobs.queue) : next_of(program); };
+            for (int round = 0; round < (fetches ? 1 : 3); ++round) {
+                const auto job = next();
+                CHECK(job.body() == "job");
+                CHECK(job.delivery_count() == 20);
+                if (!fetches)
+                    program.reject(job, /*requeue=*/true);
+            }
+            program.close();
+            CHECK(mentions(jobs.errors.await(1).front(), "cannot save a message"));
+            if (jobs.broker.is_at_least_4_3())
+                jobs.await_count(jobs.queue, 1);
+            else
+                CHECK(mentions(jobs.errors.await(2).back(), "may be lost"));
+        }
+    }
+
+    TEST_CASE_TEMPLATE("a dead letter goes to the program, and is saved if it goes back", Api,
+                       asio_api, blocking_api, loop_api) {
+        for (const bool cancels : {false, true}) {
+            watched_queue jobs;
+            if (!jobs.broker.is_at_least_4_3())
+                return;
+            jobs.fill_with_dead_letters({"0", "1", "2", "3", "4", "5", "6", "7"});
+            Api program{jobs.program_options()};
+            program.consume(jobs.queue, {.prefetch_count = 3});
+            const auto first = next_of(program);
+            const auto second = next_of(program);
+            const auto third = next_of(program);
+            program.nack_up_to(second, /*requeue=*/true);
+            jobs.await_count(jobs.failed, 2);
+            program.ack(third); // the broker sends another, which the program never takes
+            if (cancels)
+                program.cancel();
+            program.close();
+
+            auto kept = jobs.drain(jobs.failed);
+            for (const auto& body : jobs.drain(jobs.queue))
+                kept.push_back(body);
+            std::ranges::sort(kept);
+            CHECK(kept == texts{"0", "1", "3", "4", "5", "6", "7"});
+        }
+    }
+
+    TEST_CASE_TEMPLATE("a dead letter is retried in place", Service, asio_service, blocking_service,
+                       loop_service) {
+        watched_queue jobs;
+        if (!jobs.broker.is_at_least_4_3())
+            return;
+        jobs.fill_with_dead_letters({"0", "1"});
+        journal calls;
+        Service program{jobs.program_options(), {.requeue_pause = 1ms}};
+        program.start(jobs.queue, {}, [&](const delivery& job) {
+            if (calls.add(job.body()) < 3 || job.body() == "1")
+                throw std::runtime_error{"the database is down"};
+        });
+        const auto seen = calls.await(6);
+        program.stop();
+        CHECK(texts(seen.begin(), seen.begin() + 6) == texts{"0", "0", "0", "1", "1", "1"});
+        CHECK(jobs.take_all(jobs.failed, 1) == texts{"1"});
+    }
+
+    TEST_CASE("a plain connection saves on its own channels, and its close waits for that") {
+        watched_queue jobs;
+        if (!jobs.broker.is_at_least_4_3())
+            return;
+        jobs.fill_with_dead_letters({"0", "1"});
+        client_thread thread;
+        const auto link = take(
+            connection::connect(thread.executor(), jobs.program_options().connect, use_future));
+        const auto letters =
+            take(consumer::open(link, jobs.queue, {.prefetch_count = 2}, use_future));
+        CHECK(take(letters.next(use_future)).body() == "0");
+        take(link.close(use_future));
+        CHECK(jobs.drain(jobs.failed) == texts{"0", "1"});
+    }
+
+    TEST_CASE_TEMPLATE("an alarm delays a copy, but neither other messages nor their settlements",
+                       Api, asio_api, blocking_api, loop_api) {
+        tired_message_broker broker;
+        broker.fill("jobs", {"fresh"});
+        broker.block();
+        Api program{broker.silent_options()};
+        program.consume("jobs", {});
+        const auto job = next_of(program);
+        CHECK(job.body() == "fresh");
+        program.ack(job);
+        broker.wait_until([&] { return broker.stats("jobs").acknowledged == 1; });
+        CHECK_FALSE(program.is_blocked());
+        broker.unblock();
+        program.close();
+        CHECK(broker.bodies("jobs.failed") == texts{"tired"});
+    }
+
+    TEST_CASE("a consumer hands over nothing while a copy is on its way") {
+        tired_message_broker broker;
+        broker.fill("jobs", {"fresh"});
+        broker.block();
+        const blocking::client client{broker.silent_options()};
+        const auto jobs = client.open_consumer("jobs", {.prefetch_count = 2});
+        broker.wait_until([&] { return broker.stats("jobs").unacknowledged == 2; });
+        CHECK_FALSE(jobs.next_within(100ms));
+        broker.unblock();
+        CHECK(take(jobs).body() == "fresh");
+        CHECK(broker.bodies("jobs.failed") == texts{"tired"});
+    }
+
+    TEST_CASE("a close that cannot wait for a copy keeps the message in its queue") {
+        tired_message_broker broker;
+        broker.block();
+        auto options = broker.silent_options();
+        options.connect.flush_timeout = 50ms;
+        const blocking::client client{options};
+        const auto jobs = client.open_consumer("jobs", {.on_close = on_close::keep_order});
+        broker.wait_until([&] { return broker.has_queue("jobs.failed"); });
+        client.close();
+        broker.wait_for_messages("jobs");
+    }
+
+    TEST_CASE("a copy outlasts a restart that discards its message") {
+        tired_message_broker broker;
+        broker.block();
+        const blocking::client client{broker.silent_options()};
+        const auto jobs = client.open_consumer("jobs");
+        broker.wait_until([&] { return broker.has_queue("jobs.failed"); });
+        broker.drop_connections();
+        broker.stop();
+        broker.unblock();
+        broker.start();
+        broker.wait_for_messages("jobs.failed");
+        CHECK(broker.is_drained("jobs"));
+    }
+
+    TEST_CASE("the last handle and a destructor wait for the copies") {
+        const auto check_end = [](const auto& run_program) {
+            watched_queue jobs;
+            if (!jobs.broker.is_at_least_4_3())
+                return;
+            jobs.fill_with_dead_letters({"0"});
+            run_program(jobs);
+            CHECK(jobs.drain(jobs.failed) == texts{"0"});
+        };
+        check_end([](watched_queue& jobs) {
+            take(blocking::client{jobs.program_options()}.open_consumer(jobs.queue));
+        });
+        check_end(
+            [](watched_queue& jobs) { blocking_api{jobs.program_options()}.get(jobs.queue); });
+        check_end([](watched_queue& jobs) {
+            loop_api program{jobs.program_options()};
+            program.consume(jobs.queue, {});
+            next_of(program);
+        });
+    }
+}
+
+} // namespace
+} // namespace taskwire::test
