@@ -273,6 +273,17 @@ class Failures(WorkerCase):
         self.assertEqual((self.count(), self.count(self.failed)), (0, 1))
         self.assertEqual(self.take(self.failed)[2], b"bomb")
 
+    def test_a_task_at_the_delivery_limit_is_in_the_failed_queue_once(self):
+        """The library's own copy would be a second one, since the queue dead-letters there."""
+        self.given(b"task")
+        for _ in range(20):
+            self.until_count(1)
+            self.channel.basic_reject(self.channel.basic_get(self.queue)[0].delivery_tag)
+        self.until_count(1)
+        _, err = self.work("--once", self.queue, "true", expect=1)
+        self.assertIn("failed: crash: 20 runs", err)
+        self.assertEqual((self.count(), self.count(self.failed)), (0, 1))
+
     def test_a_count_that_another_queue_made_is_no_crash(self):
         self.given(b"task", headers={"x-delivery-count": 9})
         out, _ = self.work("--once", self.queue, "--shell", "cat; echo $TASK_H_TASK_CRASHES")
