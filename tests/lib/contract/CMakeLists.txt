@@ -24,7 +24,8 @@ taskwire_add_test(contract.outages extra OWN_BROKER NEWEST_VERSION_FIRST
 
 # Random consumer lives. The timeout is for the long form.
 add_executable(lives_test lives/driver.cpp lives/ledger.cpp lives/lives_test.cpp lives/plan.cpp
-    lives/surroundings.cpp)
+    lives/retry_promises.cpp lives/rules.cpp lives/saving_promises.cpp lives/surroundings.cpp
+    lives/wiretap.cpp)
 target_link_libraries(lives_test PRIVATE taskwire::client taskwire_test_main)
 taskwire_add_test(contract.lives default BROKER EVERY_VERSION
     COMMAND ${with_url} $<TARGET_FILE:lives_test> --test-suite=lives PROPERTIES TIMEOUT 1800)

@@ -183,8 +183,7 @@ class run_program : public consumer_program {
             co_await gate_->async_wait(asio::redirect_error(asio::use_awaitable, wake_up));
             response = take_permit(arrival);
         }
-        if (response == reaction::fail)
-            fail_handler(log_, arrival);
+        fail_if_planned(log_, arrival, *response);
         log_.add({phase_ == phase::closing ? event_kind::overtaken : event_kind::finished,
                   arrival.message});
     }

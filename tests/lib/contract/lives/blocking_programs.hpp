@@ -127,8 +127,8 @@ class blocking_run_program : public synchronous_program {
         changed_.wait(lock, [this] { return permit_ || is_stopping_; });
         handled_ = arrival;
         changed_.notify_all();
-        if (std::exchange(permit_, std::nullopt) == reaction::fail)
-            fail_handler(log_, arrival);
+        fail_if_planned(log_, arrival,
+                        std::exchange(permit_, std::nullopt).value_or(reaction::finish));
         log_.add({event_kind::finished, arrival.message});
     }
 

@@ -10,7 +10,9 @@
 #include "blocking_programs.hpp"
 #include "ledger.hpp"
 #include "loop_program.hpp"
+#include "rules.hpp"
 #include "surroundings.hpp"
+#include "wiretap.hpp"
 
 namespace taskwire::test::lives {
 namespace {
@@ -24,8 +26,23 @@ constexpr int first_own_message = 1'000'000;
 template <class Program>
 class driver {
   public:
-    driver(const plan& life, Program& program, surroundings& others, journal& log)
-        : life_(life), program_(program), others_(others), log_(log) {}
+    driver(const plan& life, Program& program, surroundings& others, std::optional<wiretap>& tap,
+           journal& log)
+        : life_(life), program_(program), others_(others), tap_(tap), log_(log) {}
+
+    void end() {
+        if (life_.reads_counters && life_.count({operation::disconnect}) == 0)
+            read_counters();
+        if (life_.end == ending::crash) {
+            tap_->cut_for_good();
+            log_.add({event_kind::disconnected});
+        }
+        log_.add({event_kind::stopping});
+        if (life_.end == ending::crash)
+            log_.note_crash();
+        else
+            program_.end();
+    }
 
     void perform(const step& next) {
         switch (next.kind) {
@@ -36,8 +53,10 @@ class driver {
         case operation::catch_up:
             return catch_up();
         case operation::fail:
-            may_have_resubscribed_ = true;
+            may_have_resubscribed_ = may_have_resubscribed_ || !manual_.orders_retries();
             return receive(reaction::fail, next.count);
+        case operation::give_up:
+            return receive(reaction::fail_permanently, next.count);
         case operation::outage:
             return fail_past_timeout();
         case operation::get:
@@ -64,6 +83,8 @@ class driver {
         case operation::set_prefetch:
         case operation::cancel:
             return change_subscription(next);
+        case operation::disconnect:
+            return disconnect();
         case operation::burst:
             return others_.feed(next.count);
         case operation::idle:
@@ -75,6 +96,33 @@ class driver {
     static constexpr bool has_subscription = requires(Program& program) { program.pause(); };
     static constexpr bool can_hold = requires(Program& program) { program.ack(receipt{}); };
 
+    void read_counters() {
+        const auto count = static_cast<int>(program_.received_count());
+        log_.access([count](history& past) { past.received_count = count; });
+    }
+
+    void disconnect() {
+        read_counters();
+        log_.add({event_kind::disconnected});
+        tap_->cut();
+        held_.clear();
+        may_have_resubscribed_ = true;
+    }
+
+    /// The messages before it may leave the queue without the program having seen them.
+    int first_certain_message() const {
+        const int count = manual_.initial_count(0);
+        const bool may_leave = life_.queue.is_near_limit() &&
+                               manual_.delivery_limit() == default_limit &&
+                               (may_have_resubscribed_ ||
+                                (count == default_limit && manual_.saves(/*is_from_get=*/true)));
+        return may_leave ? life_.queue.first_fresh_message() : 0;
+    }
+    bool has_unseen_message(int fed_count) {
+        const int first = first_certain_message();
+        return log_.seen_count(first) < fed_count - first;
+    }
+
     /// True only if the broker must send the program another message.
     bool is_delivery_due() {
         const auto& queue = life_.queue;
@@ -85,7 +133,7 @@ class driver {
         const int room = queue.kind == queue_kind::stream ? 1 : prefetch_;
         return is_subscribed_ && !has_competition && !may_be_discarded &&
                std::ranges::count(held_, false, &receipt::is_from_get) < room &&
-               log_.seen_count() < others_.fed_count();
+               has_unseen_message(others_.fed_count());
     }
 
     bool receive_one(reaction response) {
@@ -109,18 +157,16 @@ class driver {
     void catch_up() {
         settle_held({operation::ack, static_cast<int>(held_.size())});
         const int fed_count = others_.fed_count();
-        for (bool has_more = true; has_more && log_.seen_count() < fed_count;)
+        for (bool has_more = true; has_more && has_unseen_message(fed_count);)
             has_more = receive_one(reaction::finish);
     }
 
     /// Before 4.3, RabbitMQ checks consumer timeouts only once a minute, or not at all.
     void fail_past_timeout() {
         if constexpr (has_subscription) {
-            const auto version =
-                log_.access([](const history& past) { return past.broker_version; });
             const auto margin = life_.is_run() ? 4s : 1s;
             const auto length =
-                version < detail::broker_version{4, 3, 0} ? 2s : short_consumer_timeout + margin;
+                version_ < detail::broker_version{4, 3, 0} ? 2s : short_consumer_timeout + margin;
             const auto end = std::chrono::steady_clock::now() + length;
             while (std::chrono::steady_clock::now() < end && !log_.has_errors())
                 program_.receive(reaction::fail, glance);
@@ -133,8 +179,8 @@ class driver {
                 const auto reply = program_.get(others_.queue_name());
                 if (reply.empty)
                     return;
-                held_.push_back(record_arrival(log_, event_kind::delivered, reply.message));
-                held_.back().is_from_get = true;
+                held_.push_back(record_arrival(log_, event_kind::delivered, reply.message,
+                                               /*is_from_get=*/true));
             }
         }
     }
@@ -265,7 +311,11 @@ class driver {
     const plan& life_;
     Program& program_;
     surroundings& others_;
+    std::optional<wiretap>& tap_;
     journal& log_;
+    detail::broker_version version_ =
+        log_.access([](const history& past) { return past.broker_version; });
+    rules manual_{life_, version_};
 
     std::deque<receipt> held_;
     int prefetch_ = life_.consumer.prefetch_count;
@@ -279,6 +329,10 @@ class driver {
 
 client_options program_options(const plan& life, client_options options, journal& log) {
     options.connect.merge_acks = life.merges_acks;
+    options.connect.save_at_delivery_limit = life.saving != opt_out::connection;
+    options.recovery.pause_first = 20ms;
+    if (life.end == ending::crash) // its destructors have no connection to wait for
+        options.connect.flush_timeout = 0ms;
     options.connect.on_log = [&log](log_level level, std::string_view text, std::string_view) {
         if (level >= log_level::warning)
             log.access([text](history& past) { past.warnings.emplace_back(text); });
@@ -295,7 +349,11 @@ table consumer_arguments(const queue_plan& queue) {
 }
 
 template <class Program>
-void run_as(const plan& life, const client_options& options, surroundings& others, journal& log) {
+void run_as(const plan& life, client_options options, surroundings& others, journal& log) {
+    std::optional<wiretap> tap;
+    if (life.has_wiretap())
+        options.connect.endpoints = {
+            tap.emplace(options.connect.endpoints.front(), log).entrance()};
     Program program{life, program_options(life, options, log), log};
     if (life.queue.is_declared)
         program.declare(others.declaration());
@@ -305,15 +363,10 @@ void run_as(const plan& life, const client_options& options, surroundings& other
     program.start(others.queue_name(), consuming);
     others.start_others();
 
-    driver<Program> steps{life, program, others, log};
+    driver<Program> steps{life, program, others, tap, log};
     for (const auto& next : life.steps)
         steps.perform(next);
-    if (life.reads_counters) {
-        const auto count = static_cast<int>(program.received_count());
-        log.access([count](history& past) { past.received_count = count; });
-    }
-    log.add({event_kind::stopping});
-    program.end();
+    steps.end();
 }
 
 void run_in_api(const plan& life, const client_options& options, surroundings& others,

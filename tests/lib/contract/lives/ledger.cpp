@@ -5,78 +5,43 @@
 #include <map>
 #include <optional>
 
+#include "exemptions.hpp"
+#include "retry_promises.hpp"
+#include "rules.hpp"
+#include "saving_promises.hpp"
+
 namespace taskwire::test::lives {
 namespace {
 
 using moment = std::chrono::steady_clock::time_point;
 
-/// The combinations in which RabbitMQ makes a promise impossible.
-namespace exempt {
-/// RabbitMQ drops uncommitted acknowledgements at a close, and the library's wait is best effort.
-constexpr std::string_view slow_commit = "the commit takes longer than the close waits";
-/// The program has opted out of that wait.
-constexpr std::string_view plain_after_cancel = "on_close::plain on a quorum queue after a cancel";
-/// The broker activates the standby when the subscription ends, whatever the reason.
-constexpr std::string_view handover = "pause, cancel or set_prefetch hands over to the standby";
-constexpr std::string_view deferral = "a deferred retry hands over to the standby";
-/// *Source*: RabbitMQ, rabbit_fifo.erl, return_one and take_next_msg.
-constexpr std::string_view earlier_returns =
-    "a quorum queue puts returned messages behind those that were returned earlier";
-/// Only a cancel saves that attempt, and losing no message comes before the order.
-constexpr std::string_view last_attempt = "the close would spend the last attempt of a message";
-/// The broker's channel returns such messages itself, one command each, and drops those commands
-/// at the close like any others beyond the first 32.
-constexpr std::string_view crossing = "messages cross the cancel, behind 32 other commands";
-/// Those commands also hold back what the program settles after its own cancel. No barrier is left
-/// then, and only a drain waits just in case.
-constexpr std::string_view crossing_own_cancel =
-    "a close follows pause or cancel at once, with a prefetch above 32";
-/// A stream has no memory of single acknowledgements, so it restarts at the oldest open one.
-constexpr std::string_view unsettled_offset = "a stream's reader resubscribes while it holds some";
-/// No callback runs once that destructor has begun, and the lives share one stderr.
-constexpr std::string_view no_callback = "the destructor of a loop_client warns on stderr";
-/// The queue does not offer its backlog to the standby after a cancel. In 3.10 the next publish
-/// then crashes the queue for good, which would disturb other tests of the same broker.
-/// *Source*: RabbitMQ, rabbit_amqqueue_process.erl, basic_cancel and attempt_delivery.
-constexpr std::string_view classic_standby =
-    "before 4.0, a cancel beside a standby stalls or crashes a classic queue";
-} // namespace exempt
-
 /// What became of one message.
 struct account {
-    int delivered_count = 0; ///< to the program
+    int initial_count = 0;   ///< its x-delivery-count before the program's start
+    int delivered_count = 0; ///< to the program, without retries in place
     int returned_count = 0;  ///< by the program or for its handler, before the end
     bool is_finished = false;
     bool may_be_finished = false;
     bool is_repeated = false;
+    bool must_move = false; ///< the library has given it up, and it has a queue to go to
+    bool is_moved = false;  ///< to the failed queue or the dead-letter queue
     std::optional<int> count_when_read{}; ///< x-delivery-count when another program got it
 };
-
-std::string list_of(std::string_view label, const std::vector<int>& messages) {
-    if (messages.empty())
-        return {};
-    auto text = std::string{label} + " (" + std::to_string(messages.size()) + "):";
-    for (std::size_t index = 0; index < std::min<std::size_t>(messages.size(), 8); ++index)
-        text.append(" ").append(std::to_string(messages[index]));
-    return text;
-}
-
-bool asks_for_order(const plan& life) {
-    const auto choice = life.consumer.on_close;
-    return life.queue.has_single_active_consumer &&
-           (choice == on_close::keep_order ||
-            (choice == on_close::automatic && life.queue.is_declared));
-}
 
 /// Each public function checks one promise, and returns nothing if that does not apply.
 class ledger {
   public:
-    ledger(const plan& life, const history& past) : life_(life), past_(past) {
+    ledger(const plan& life, const history& past)
+        : life_(life), past_(past), manual_(life, past.broker_version) {
         for (const int message : past.confirmed)
             accounts_.try_emplace(message);
         for (const auto& entry : past.events)
             if (entry.message >= 0)
                 book(entry, accounts_[entry.message]);
+        for (auto& [number, message] : accounts_) {
+            message.initial_count = manual_.initial_count(number);
+            message.is_moved = past.copies.contains(number) || past.dead_letters.contains(number);
+        }
     }
 
     std::optional<finding> calls_succeed() const {
@@ -91,17 +56,32 @@ class ledger {
     std::optional<finding> nothing_is_lost() const {
         if (is_stream())
             return {};
-        const auto lost = messages_where([this](const account& message) {
-            return has_vanished(message) && !may_exceed_limit(message);
-        });
+        const auto vanished = messages_where(has_vanished);
+        std::vector<int> lost;
+        std::string_view exemption;
+        for (const int message : vanished) {
+            exemption = may_exceed_limit(accounts_.at(message))
+                            ? excuse_for_discard(life_, past_, message)
+                            : "";
+            if (exemption.empty())
+                lost.push_back(message);
+        }
+        if (lost.empty())
+            return finding{"no message is lost", list_of("discarded", vanished), exemption};
         return finding{"no message is lost", list_of("lost", lost)};
     }
 
     std::optional<finding> unseen_keep_attempts() const {
-        if (!is_quorum() || !has_free_requeue() || !asks_to_keep_attempts())
+        if (!is_quorum() || !has_free_requeue() || life_.is_cut() ||
+            !(asks_to_keep_attempts() || spends_one_attempt_at_most()))
             return {};
-        const auto charged = charged_unseen();
-        finding result{"an unseen message keeps its attempts", list_of("charged", charged)};
+        auto charged = charged_unseen();
+        if (!asks_to_keep_attempts())
+            std::erase_if(charged, [this](int number) { return !was_returned_before(number); });
+        finding result{asks_to_keep_attempts()
+                           ? "an unseen message keeps its attempts"
+                           : "closes cost an unseen message one attempt at most",
+                       list_of("charged", charged)};
         if (charged.empty())
             return result;
         if (count_of(event_kind::delivered) + highest_prefetch() > 32 &&
@@ -126,7 +106,8 @@ class ledger {
         }
 
         const auto charged = charged_unseen();
-        if (queue().spent_attempts == 0 || charged.empty() || !was_prefetched(charged.front()))
+        if (life_.is_cut() || charged.empty() || !was_returned_before(charged.front()) ||
+            !was_prefetched(charged.front()))
             return {};
         if (warning_count == 0)
             result.evidence = list_of("charged in silence", charged);
@@ -144,7 +125,9 @@ class ledger {
             return {};
         finding result{"a finished message does not come back",
                        list_of("back", messages_where(&account::is_repeated))};
-        if (is_plain_after_cancel())
+        if (life_.is_cut())
+            result.exemption = exempt::cut;
+        else if (is_plain_after_cancel())
             result.exemption = exempt::plain_after_cancel;
         else if (is_quorum() && has_waited_for_commit())
             result.exemption = exempt::slow_commit;
@@ -155,7 +138,7 @@ class ledger {
 
     /// A message that the program has requeued has no place in the order.
     std::optional<finding> standby_keeps_order() const {
-        if (!asks_for_order(life_) || queue().second_consumer != rival::busy)
+        if (!manual_.asks_for_order() || life_.is_cut() || queue().second_consumer != rival::busy)
             return {};
         std::vector<int> overtaken;
         int highest = -1;
@@ -183,19 +166,21 @@ class ledger {
     std::optional<finding> drain_follows_on_drain() const {
         const auto start = std::ranges::find(past_.events, event_kind::draining, &event::kind);
         // After a cancel, `run` may end before the drain. A stream may discard what it reads again.
-        if (start == past_.events.end() || life_.count({operation::cancel}) != 0 ||
-            (is_stream() && resubscription_count() != 0))
+        if (start == past_.events.end() || life_.is_cut() ||
+            life_.count({operation::cancel}) != 0 || (is_stream() && resubscription_count() != 0))
             return {};
-        const auto late_count =
-            std::ranges::count(start, past_.events.end(), event_kind::delivered, &event::kind);
-        const auto skipped_count = past_.received_count - count_of(event_kind::delivered);
+        const auto late_count = std::ranges::count_if(start, past_.events.end(), &event::is_call);
+        const auto hidden_count =
+            std::ranges::count(past_.transmissions, default_limit, &transmission::delivery_count);
+        const auto skipped_count =
+            past_.received_count - count_of(event_kind::delivered) - hidden_count;
         finding result{"a drain follows on_drain"};
         if (life_.handler.on_drain == on_drain::finish_started) {
             if (late_count != 0)
                 result.evidence = std::to_string(late_count) + " handlers started in the drain";
-        } else if (skipped_count > 0) {
+        } else if (skipped_count > 0 && !has_open_retry()) {
             result.evidence = std::to_string(skipped_count) + " received deliveries were skipped";
-        } else if (asks_for_order(life_) && handover_reason().empty() &&
+        } else if (manual_.asks_for_order() && handover_reason().empty() &&
                    late_count > life_.consumer.prefetch_count) {
             result.evidence = std::to_string(late_count) + " handlers started, above the prefetch";
         }
@@ -241,39 +226,31 @@ class ledger {
         for (const auto& entry : past_.events) {
             unsettled_count += entry.kind == event_kind::delivered ? 1 : 0;
             unsettled_count -= entry.kind == event_kind::finished ? 1 : 0;
-            // `run` keeps a failed delivery for its pause; a loop_client skips it at once.
-            unsettled_count -=
-                entry.kind == event_kind::thrown && life_.interface == api::loop ? 1 : 0;
+            // The threads of `run` may not have skipped it yet.
+            unsettled_count -= entry.kind == event_kind::thrown && life_.interface == api::loop &&
+                                       is_final(manual_.fate_after(entry))
+                                   ? 1
+                                   : 0;
             if (entry.kind == event_kind::resubscribing && unsettled_count > 0)
                 result.exemption = exempt::unsettled_offset;
         }
         return result;
     }
 
-    /// The end of the consumer cuts the pause short.
-    std::optional<finding> retries_pause() const {
-        if (count_of(event_kind::thrown) == 0 || !requeues_on_throw())
+    std::optional<finding> abandoned_are_moved() const {
+        if (life_.is_cut() || messages_where(&account::must_move).empty())
             return {};
-        std::map<int, moment> failures;
-        std::vector<int> early;
-        for (const auto& entry : past_.events) {
-            if (entry.kind == event_kind::stopping)
-                break;
-            const auto failure = failures.find(entry.message);
-            if (entry.kind == event_kind::thrown)
-                failures[entry.message] = entry.time;
-            else if (failure != failures.end() &&
-                     entry.time < failure->second + life_.handler.requeue_pause)
-                early.push_back(entry.message);
-        }
-        return finding{"a retry waits for requeue_pause", list_of("early", early)};
+        const auto missing = messages_where([](const account& message) {
+            return message.must_move && !message.is_moved && !message.is_repeated;
+        });
+        return finding{"a message is in the failed or dead-letter queue after its last attempt",
+                       list_of("missing", missing)};
     }
 
   private:
     void book(const event& entry, account& message) const {
         const bool is_arrival =
             entry.kind == event_kind::delivered || entry.kind == event_kind::read;
-        const bool has_thrown = entry.kind == event_kind::thrown;
         if (is_arrival && message.is_finished)
             message.is_repeated = true;
         if (entry.kind == event_kind::delivered)
@@ -282,10 +259,23 @@ class ledger {
             message.count_when_read = entry.delivery_count;
         else if (entry.kind == event_kind::overtaken)
             message.may_be_finished = true;
-        else if (entry.kind == event_kind::requeued || (has_thrown && requeues_on_throw()))
+        else if (entry.kind == event_kind::requeued)
             ++message.returned_count;
-        else
+        else if (entry.kind == event_kind::finished)
             message.is_finished = true;
+        else if (entry.kind == event_kind::thrown)
+            book_exception(manual_.fate_after(entry), message);
+    }
+    /// A cut can come before the move. The message is then still in its queue, and must not be
+    /// lost.
+    void book_exception(fate outcome, account& message) const {
+        if (outcome == fate::requeued)
+            ++message.returned_count;
+        if (!is_final(outcome))
+            return;
+        message.must_move =
+            outcome == fate::copied || (outcome == fate::rejected && queue().has_dead_letter_queue);
+        message.is_finished = !message.must_move || !life_.is_cut();
     }
 
     template <class Predicate>
@@ -306,12 +296,7 @@ class ledger {
     bool is_quorum() const { return queue().kind == queue_kind::quorum; }
     bool is_stream() const { return queue().kind == queue_kind::stream; }
     bool has_consumer() const { return life_.interface != api::channel; }
-    bool has_free_requeue() const {
-        return past_.broker_version >= detail::broker_version{4, 3, 0};
-    }
-    bool requeues_on_throw() const {
-        return life_.handler.on_throw != on_throw::reject && !is_stream();
-    }
+    bool has_free_requeue() const { return manual_.has_free_requeue(); }
     bool is_loop_destroyed() const {
         return life_.interface == api::loop && life_.end == ending::destroy;
     }
@@ -352,26 +337,35 @@ class ledger {
                 !queue().has_single_active_consumer);
     }
 
+    bool spends_one_attempt_at_most() const {
+        return has_consumer() && life_.consumer.on_close == on_close::automatic &&
+               !queue().is_declared;
+    }
+
     // --- the history
 
     std::string_view handover_reason() const {
         if (resubscription_count() != 0)
             return exempt::handover;
-        if (knows_last_attempt())
-            return exempt::last_attempt;
-        return has_deferred() ? exempt::deferral : "";
+        return knows_last_attempt() ? exempt::last_attempt : "";
     }
 
     bool has_deferred() const {
-        std::set<int> redelivered;
-        for (const auto& entry : past_.events) {
-            if (entry.is_redelivered)
-                redelivered.insert(entry.message);
-            if (entry.kind == event_kind::thrown && requeues_on_throw() &&
-                redelivered.contains(entry.message))
-                return true;
-        }
-        return false;
+        return std::ranges::any_of(past_.events, [this](const event& entry) {
+            return entry.kind == event_kind::thrown && entry.is_redelivered &&
+                   manual_.fate_after(entry) == fate::requeued;
+        });
+    }
+
+    /// True if the last exception of some delivery has left it waiting for a retry in place.
+    bool has_open_retry() const {
+        std::set<int> waiting;
+        for (const auto& entry : past_.events)
+            if (entry.kind == event_kind::thrown && manual_.fate_after(entry) == fate::retried)
+                waiting.insert(entry.message);
+            else if (entry.kind == event_kind::retried)
+                waiting.erase(entry.message);
+        return !waiting.empty();
     }
 
     /// Has the broker had all the time that the manual gives it after the last settlement? That is
@@ -389,29 +383,32 @@ class ledger {
     }
 
     static bool has_vanished(const account& message) {
-        return !message.is_finished && !message.may_be_finished && !message.count_when_read;
+        return !message.is_finished && !message.may_be_finished && !message.count_when_read &&
+               !message.is_moved;
     }
 
-    /// Each delivery to the program can cost an attempt, and so can the close. Before 4.3, so can
-    /// a delivery that crosses a cancel.
+    /// Each delivery to the program can cost an attempt, and so can the close and each cut. Before
+    /// 4.3, so can a delivery that crosses a cancel.
     bool may_exceed_limit(const account& message) const {
-        const bool has_default = past_.broker_version >= detail::broker_version{4, 0, 0};
-        if (!is_quorum() || (!queue().delivery_limit && !has_default))
-            return false;
-        const int closes = has_consumer() ? 1 : 0;
+        const int closes = (has_consumer() ? 1 : 0) + life_.count({operation::disconnect});
         const int crossings =
             has_free_requeue() ? 0 : resubscription_count() + count_of(event_kind::thrown);
-        return queue().spent_attempts + message.delivered_count + closes + crossings >
-               queue().delivery_limit.value_or(20);
+        const auto limit = manual_.delivery_limit();
+        return limit &&
+               message.initial_count + message.delivered_count + closes + crossings > *limit;
     }
 
-    /// The messages that the program never saw, and that have lost an attempt or their last one.
+    /// The messages that the program never saw, and that have lost an attempt or their last one. A
+    /// saved message loses one on purpose, and a dead letter above the limit has none to keep.
     std::vector<int> charged_unseen() const {
         return messages_where([this](const account& message) {
-            return message.delivered_count == 0 &&
-                   (has_vanished(message) || message.count_when_read > queue().spent_attempts);
+            return message.delivered_count == 0 && !message.is_moved &&
+                   message.initial_count <=
+                       manual_.delivery_limit().value_or(message.initial_count) &&
+                   (has_vanished(message) || message.count_when_read > message.initial_count);
         });
     }
+    bool was_returned_before(int message) const { return accounts_.at(message).initial_count != 0; }
 
     /// True only if this unseen message had certainly reached the library before the end. The
     /// deliveries that the program cannot explain are the oldest unseen messages, unless a second
@@ -430,6 +427,7 @@ class ledger {
 
     const plan& life_;
     const history& past_;
+    rules manual_;
     std::map<int, account> accounts_;
 };
 
@@ -438,8 +436,8 @@ class ledger {
 std::string_view broker_defect(const plan& life, const detail::broker_version& broker_version) {
     const auto& queue = life.queue;
     const bool may_cancel =
-        !asks_for_order(life) || life.count({operation::pause, operation::set_prefetch,
-                                             operation::cancel, operation::fail}) != 0;
+        !rules{life, broker_version}.asks_for_order() ||
+        life.count({operation::pause, operation::set_prefetch, operation::cancel}) != 0;
     const bool has_standby =
         queue.has_single_active_consumer && queue.second_consumer == rival::busy;
     const bool is_affected = queue.kind == queue_kind::classic && has_standby && may_cancel &&
@@ -456,15 +454,22 @@ std::vector<finding> judge(const plan& life, const history& past) {
                                &ledger::spent_attempts_are_reported, &ledger::finished_stay_away,
                                &ledger::standby_keeps_order, &ledger::drain_follows_on_drain,
                                &ledger::ack_up_to_reports_its_effect, &ledger::stream_has_no_gap,
-                               &ledger::stream_has_no_repeat, &ledger::retries_pause})
+                               &ledger::stream_has_no_repeat, &ledger::abandoned_are_moved})
         if (auto result = (books.*promise)())
+            findings.push_back(std::move(*result));
+    for (const auto promise : {retries_pause, retries_follow_the_options, retries_keep_order,
+                               last_attempts_are_hidden, copies_have_a_reason})
+        if (auto result = promise(life, past))
             findings.push_back(std::move(*result));
     return findings;
 }
 
 bool misses_messages(const plan& life, const history& past) {
-    const auto result = ledger{life, past}.nothing_is_lost();
-    return result && result->is_broken();
+    const ledger books{life, past};
+    const auto is_broken = [](const std::optional<finding>& result) {
+        return result && result->is_broken();
+    };
+    return is_broken(books.nothing_is_lost()) || is_broken(books.abandoned_are_moved());
 }
 
 } // namespace taskwire::test::lives

@@ -1,22 +1,13 @@
 #pragma once
 
-#include <string>
 #include <string_view>
 #include <vector>
 
+#include "finding.hpp"
 #include "history.hpp"
 #include "plan.hpp"
 
 namespace taskwire::test::lives {
-
-/// The result for one promise that applies to a life.
-struct finding {
-    std::string_view promise;
-    std::string evidence{};       ///< empty if the promise was kept
-    std::string_view exemption{}; ///< names the combination that excuses the evidence
-
-    bool is_broken() const { return !evidence.empty() && exemption.empty(); }
-};
 
 /// Names the reason if this broker cannot survive the plan, which must then be left out.
 std::string_view broker_defect(const plan& life, const detail::broker_version& broker_version);

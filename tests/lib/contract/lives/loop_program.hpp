@@ -18,7 +18,8 @@ class loop_program {
           client_(options, {.on_error = [this](const failure& fault) { report(fault); },
                             .dispatch_count_max = 1,
                             .on_throw = life.handler.on_throw,
-                            .requeue_pause = life.handler.requeue_pause}) {}
+                            .requeue_pause = life.handler.requeue_pause,
+                            .attempts_max = life.handler.attempts_max}) {}
 
     void declare(const spec::queue::declare& method) { client_.request(method); }
     /// Waits until the consumer is subscribed, which the reply to a later request shows.
@@ -95,8 +96,7 @@ class loop_program {
         if (permit_)
             handled_ = arrival;
         const auto response = std::exchange(permit_, std::nullopt).value_or(reaction::finish);
-        if (response == reaction::fail)
-            fail_handler(log_, arrival);
+        fail_if_planned(log_, arrival, response);
         if (response == reaction::finish) {
             log_.add({event_kind::finished, arrival.message});
             ack(arrival);

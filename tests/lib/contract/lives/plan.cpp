@@ -88,11 +88,12 @@ struct operation_row {
     int count_max; ///< 0: it has no count
 };
 
-constexpr std::array<operation_row, 26> operations{{
+constexpr std::array<operation_row, 28> operations{{
     {operation::take, "take", can_take, 8, 120},
     {operation::work, "work", has_consumer, 10, 120},
     {operation::catch_up, "catch_up", has_consumer, 0, 0},
     {operation::fail, "fail", has_handler, 3, 4},
+    {operation::give_up, "give_up", has_handler, 1, 3},
     {operation::outage, "outage", has_handler, 0, 0},
     {operation::get, "get", can_get, 2, 100},
     {operation::ack, "ack", can_settle, 6, 120},
@@ -113,6 +114,7 @@ constexpr std::array<operation_row, 26> operations{{
     {operation::resume, "resume", has_consumer, 0, 0},
     {operation::set_prefetch, "set_prefetch", has_consumer, 0, 500},
     {operation::cancel, "cancel", has_consumer, 0, 0},
+    {operation::disconnect, "disconnect", has_consumer, 0, 0},
     {operation::burst, "burst", can_add_messages, 1, 200},
     {operation::idle, "idle", is_possible, 0, 0},
 }};
@@ -201,6 +203,7 @@ queue_plan draw_queue(dice& random, bool has_subscription) {
     queue.has_producer = random.chance(25);
     if (queue.kind == queue_kind::stream)
         return queue;
+    queue.has_dead_letter_queue = random.chance(20);
     queue.has_single_active_consumer = has_subscription && random.chance(50);
     queue.second_consumer =
         queue.has_single_active_consumer
@@ -233,11 +236,18 @@ void draw_options(dice& random, plan& life) {
         random.chance(50) ? on_drain::finish_received : on_drain::finish_started;
     life.handler.concurrency =
         static_cast<std::uint16_t>(random.chance(25) ? std::min(prefetch, 4) : 1);
+    life.handler.attempts_max =
+        static_cast<std::uint32_t>(random.chance(20) ? random.between(1, 3) : 0);
+    life.handler.deferred_count_max =
+        life.is_run() && random.chance(15) ? 0 : run_options{}.deferred_count_max;
+    life.saving = random.pick<opt_out>(
+        {{opt_out::none, 16}, {opt_out::consumer, 1}, {opt_out::connection, 1}});
     life.handler_time = std::chrono::milliseconds{random.chance(50) ? 0 : 1};
     const bool is_run = life.interface == api::run;
     life.end = random.pick<ending>({{ending::close_consumer, life.interface == api::loop ? 0 : 3},
                                     {ending::close_client, 3},
                                     {ending::destroy, is_run ? 0 : 3},
+                                    {ending::crash, life.queue.is_near_limit() ? 4 : 1},
                                     {ending::drain, is_run                        ? 14
                                                     : life.interface == api::asio ? 1
                                                                                   : 0}});
@@ -251,18 +261,28 @@ void choose_api(dice& random, plan& life, api interface) {
     draw_options(random, life);
 }
 
+void choose_handler_api(dice& random, plan& life) {
+    choose_api(random, life,
+               random.pick<api>({{api::run, 1}, {api::blocking_run, 1}, {api::loop, 1}}));
+}
+
 /// A life with a short consumer timeout does little besides failing. Its program must never hold a
-/// delivery for long, and neither may the prefetch of a handler that pauses.
+/// delivery for long, and neither may the prefetch of a handler that pauses and requeues.
 void make_outage(dice& random, plan& life) {
     const bool is_declared = random.chance(60);
     life.queue = {.is_declared = is_declared,
                   .timeout = is_declared && random.chance(70) ? timeout_source::declaration
                                                               : timeout_source::consumer_argument,
                   .backlog = random.between(8, 12),
-                  .spent_attempts = random.chance(50) ? 1 : 5};
-    choose_api(random, life,
-               random.pick<api>({{api::run, 1}, {api::blocking_run, 1}, {api::loop, 1}}));
-    if (life.is_run())
+                  .spent_attempts = random.pick<int>({{0, 1}, {1, 1}, {5, 1}})};
+    if (random.chance(30)) {
+        life.queue.spent_attempts = 0;
+        life.queue.source_limit = default_limit;
+    }
+    choose_handler_api(random, life);
+    if (random.chance(30))
+        life.consumer.on_close = on_close::keep_order;
+    if (life.is_run() && life.consumer.on_close != on_close::keep_order)
         life.consumer.prefetch_count = 1;
     life.handler = {.on_throw = random.chance(50) ? on_throw::requeue : on_throw::requeue_uncounted,
                     .on_drain = life.handler.on_drain};
@@ -308,6 +328,67 @@ void make_drain_in_burst(dice& random, plan& life) {
     life.end = ending::drain;
 }
 
+/// A few old messages, mostly with fresh ones behind them.
+queue_plan draw_old_backlog(dice& random) {
+    return {.is_declared = random.chance(50),
+            .has_single_active_consumer = random.chance(15),
+            .backlog = random.chance(80) ? random.between(1, 12) : random.between(33, 50),
+            .has_dead_letter_queue = random.chance(15),
+            .fresh_count = random.chance(80) ? random.between(1, 60) : 0};
+}
+
+/// The pause of an old message has grown fiftyfold.
+void draw_life_near_limit(dice& random, plan& life) {
+    choose_api(random, life, has_consumer(life) ? life.interface : api::blocking);
+    life.handler.requeue_pause = std::chrono::milliseconds{random.between(1, 4)};
+    if (random.chance(50))
+        add_step(random, life, operation::fail);
+    if (random.chance(40))
+        add_random_steps(random, life, random.between(0, 3));
+    else
+        draw_steps(random, life);
+    if (life.end == ending::crash || random.chance(75))
+        return;
+    add_step(random, life, operation::disconnect);
+    if (random.chance(50))
+        add_step(random, life, operation::work);
+}
+
+/// Earlier programs have spent all or most attempts of the backlog, or it only looks like that.
+void make_last_attempts(dice& random, plan& life) {
+    life.queue = draw_old_backlog(random);
+    life.queue.spent_attempts = default_limit - random.pick<int>({{0, 5}, {1, 3}, {2, 1}});
+    if (random.chance(10)) {
+        life.queue.delivery_limit = 5 * default_limit;
+    } else if (random.chance(10)) {
+        life.queue.kind = queue_kind::classic;
+        life.queue.has_copied_count = true;
+        life.queue.spent_attempts = 1;
+    }
+    draw_life_near_limit(random, life);
+}
+
+/// The program reads a dead-letter queue.
+void make_dead_letters(dice& random, plan& life) {
+    life.queue = draw_old_backlog(random);
+    life.queue.source_limit = default_limit - random.pick<int>({{0, 8}, {1, 1}, {2, 1}});
+    draw_life_near_limit(random, life);
+}
+
+/// The handler fails until its pauses have grown, or until the library gives up.
+void make_persistent_failure(dice& random, plan& life) {
+    life.queue.backlog = std::min(life.queue.backlog, 100);
+    choose_handler_api(random, life);
+    life.handler.requeue_pause = std::chrono::milliseconds{1};
+    if (random.chance(50))
+        life.consumer.on_close = on_close::keep_order;
+    if (random.chance(40))
+        life.handler.attempts_max = static_cast<std::uint32_t>(random.between(1, 8));
+    life.steps = {{operation::work, random.between(1, 3)},
+                  {operation::fail, random.chance(70) ? random.between(3, 10) : default_limit + 2}};
+    add_random_steps(random, life, random.between(0, 1));
+}
+
 /// The broker passes all settlements on at the commit, long after the program has sent them.
 void make_slow_transaction(dice& random, plan& life) {
     const int count = random.between(40, 100);
@@ -330,16 +411,24 @@ void print_queue(std::ostream& output, const queue_plan& queue) {
                       queue.second_consumer)
            << name_in({"", ", timeout in the declaration", ", timeout as a consumer argument"},
                       queue.timeout)
+           << (queue.has_dead_letter_queue ? ", dead-letter queue" : "")
+           << (queue.has_copied_count ? ", copied count" : "")
            << (queue.has_producer ? ", producer" : "") << ", backlog " << queue.backlog;
     if (queue.delivery_limit)
         output << ", delivery limit " << *queue.delivery_limit;
     if (queue.spent_attempts != 0)
         output << ", spent attempts " << queue.spent_attempts;
+    if (queue.source_limit)
+        output << ", dead letters of a limit of " << *queue.source_limit;
+    if (queue.fresh_count != 0)
+        output << ", fresh messages " << queue.fresh_count;
 }
 
 void print_program(std::ostream& output, const plan& life) {
     output << name_in({"asio", "run", "blocking", "loop", "channel", "blocking run"},
                       life.interface)
+           << name_in({"", ", the consumer does not save", ", the client does not save"},
+                      life.saving)
            << (life.merges_acks ? "" : ", no merge_acks")
            << (life.is_transactional ? ", transactional" : "");
     if (has_consumer(life))
@@ -347,9 +436,10 @@ void print_program(std::ostream& output, const plan& life) {
                << ", ack_delay " << life.consumer.ack_delay.count() << " ms";
     if (has_handler(life))
         output << ", " << life.handler.on_throw << " after " << life.handler.requeue_pause.count()
-               << " ms";
+               << " ms, attempts_max " << life.handler.attempts_max;
     if (life.is_run())
-        output << ", " << life.handler.on_drain << ", concurrency " << life.handler.concurrency
+        output << ", deferred_count_max " << life.handler.deferred_count_max << ", "
+               << life.handler.on_drain << ", concurrency " << life.handler.concurrency
                << ", handler time " << life.handler_time.count() << " ms";
 }
 
@@ -382,6 +472,12 @@ plan draw_plan(std::uint64_t seed) {
         make_drain_in_burst(random, life);
     else if (seed % 12 == 9)
         make_short_run(random, life);
+    else if (seed % 12 == 1 || seed % 24 == 4)
+        make_last_attempts(random, life);
+    else if (seed % 12 == 7)
+        make_dead_letters(random, life);
+    else if (seed % 12 == 10)
+        make_persistent_failure(random, life);
     else if (life.is_transactional && random.chance(30))
         make_slow_transaction(random, life);
     else
@@ -389,6 +485,8 @@ plan draw_plan(std::uint64_t seed) {
     if (life.merges_acks)
         life.consumer.ack_delay =
             std::chrono::milliseconds{random.pick<int>({{0, 2}, {1, 1}, {30, 1}})};
+    life.consumer.save_at_delivery_limit = life.saving != opt_out::consumer;
+    life.reads_counters = life.reads_counters || life.has_wiretap();
     return life;
 }
 
@@ -407,8 +505,9 @@ std::ostream& operator<<(std::ostream& output, const plan& life) {
         output << ", ";
     }
     return output << (life.reads_counters ? "read_counters, " : "")
-                  << name_in({"close the consumer", "close the client", "destroy", "drain"},
-                             life.end)
+                  << name_in(
+                         {"close the consumer", "close the client", "destroy", "drain", "crash"},
+                         life.end)
                   << '\n';
 }
 

@@ -40,6 +40,7 @@ enum class operation {
     work,     ///< takes and acknowledges `count` deliveries
     catch_up, ///< works until it has seen every message
     fail,     ///< the handler throws `count` times
+    give_up,  ///< the handler throws `count` permanent errors
     outage,   ///< the handler throws for longer than the consumer timeout
     get,      ///< gets `count` messages, and holds them
     ack,      ///< settles `count` held deliveries, as do the next five
@@ -60,8 +61,9 @@ enum class operation {
     resume,
     set_prefetch, ///< to `count`
     cancel,
-    burst, ///< another program publishes `count` messages at once
-    idle,  ///< does nothing for `count` milliseconds, so that its acknowledgements grow old
+    disconnect, ///< the network cuts the program's connections, and it reconnects
+    burst,      ///< another program publishes `count` messages at once
+    idle,       ///< does nothing for `count` milliseconds, so that its acknowledgements grow old
 };
 
 /// The order in which held deliveries are settled.
@@ -74,9 +76,20 @@ struct step {
 };
 
 /// The destructors follow each of them.
-enum class ending { close_consumer, close_client, destroy, drain };
+enum class ending {
+    close_consumer,
+    close_client,
+    destroy,
+    drain,
+    crash, ///< the broker sees the connections end, and nothing that the program does afterwards
+};
+
+/// Where the program sets `save_at_delivery_limit` to false.
+enum class opt_out { none, consumer, connection };
 
 inline constexpr std::chrono::seconds short_consumer_timeout{6};
+/// The delivery limit of a quorum queue from RabbitMQ 4.0 on.
+inline constexpr int default_limit = 20;
 
 struct queue_plan {
     queue_kind kind = queue_kind::quorum;
@@ -88,6 +101,19 @@ struct queue_plan {
     int spent_attempts = 0; ///< how often earlier programs have returned the whole backlog
     rival second_consumer = rival::none;
     bool has_producer = false;
+    bool has_dead_letter_queue = false;
+    /// If set, the backlog is dead letters of a quorum queue with this delivery limit.
+    std::optional<int> source_limit{};
+    /// The backlog was published with the x-delivery-count of a last attempt.
+    bool has_copied_count = false;
+    int fresh_count = 0; ///< messages behind the backlog, which nobody has returned
+
+    /// An idle consumer holds a message of its own.
+    int first_fresh_message() const { return backlog + (second_consumer == rival::idle ? 1 : 0); }
+    /// True if the backlog has counts that can reach the default limit within a life.
+    bool is_near_limit() const {
+        return spent_attempts > default_limit / 2 || source_limit || has_copied_count;
+    }
 };
 
 struct plan {
@@ -97,6 +123,7 @@ struct plan {
     consumer_options consumer{};
     run_options handler{};
     std::chrono::milliseconds handler_time{0}; ///< of each call by `run`
+    opt_out saving = opt_out::none;
     bool merges_acks = true;
     bool is_transactional = false;
     std::vector<step> steps{};
@@ -106,6 +133,10 @@ struct plan {
 
     /// True if the library settles the deliveries.
     bool is_run() const { return interface == api::run || interface == api::blocking_run; }
+    /// True if a crash or the network cuts its connections.
+    bool is_cut() const { return end == ending::crash || count({operation::disconnect}) != 0; }
+    /// Other lives connect directly, because a proxy changes the timing.
+    bool has_wiretap() const { return is_cut() || queue.is_near_limit(); }
     /// The number of its steps that are of one of these kinds.
     int count(std::initializer_list<operation> kinds) const;
 };

@@ -14,10 +14,17 @@
 namespace taskwire::test::lives {
 
 /// What the program does with a delivery when it arrives.
-enum class reaction { hold, finish, fail };
+enum class reaction { hold, finish, fail, fail_permanently };
 
-[[noreturn]] inline void fail_handler(journal& log, const receipt& arrival) {
-    log.add({event_kind::thrown, arrival.message});
+/// Throws if the handler is to fail.
+inline void fail_if_planned(journal& log, receipt arrival, reaction response) {
+    if (response != reaction::fail && response != reaction::fail_permanently)
+        return;
+    arrival.kind = event_kind::thrown;
+    arrival.is_permanent = response == reaction::fail_permanently;
+    log.add(arrival);
+    if (arrival.is_permanent)
+        throw permanent_error{"the handler gives up, as planned"};
     throw std::runtime_error{"the handler fails, as planned"};
 }
 

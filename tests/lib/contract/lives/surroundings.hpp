@@ -5,6 +5,7 @@
 #include <future>
 #include <mutex>
 #include <string>
+#include <vector>
 
 #include <taskwire/blocking.hpp>
 
@@ -21,7 +22,7 @@ class surroundings {
     surroundings(const queue_plan& queue, const client_options& options, journal& log);
     surroundings(const surroundings&) = delete;
     surroundings& operator=(const surroundings&) = delete;
-    /// Deletes the queue.
+    /// Deletes the queue, and those that belong to it.
     ~surroundings();
 
     const std::string& queue_name() const { return name_; }
@@ -34,19 +35,25 @@ class surroundings {
     /// Publishes messages without waiting for their confirms.
     void feed(int count);
     int fed_count();
-    /// After the program's end: reads the queue to its end, and on while `is_incomplete`.
+    /// After the program's end: reads the queue, its failed queue and its dead-letter queue to
+    /// their ends, and on while `is_incomplete`.
     void read_rest(const std::function<bool()>& is_incomplete);
 
   private:
     void await_confirms();
-    void await_counts(const std::function<bool(const spec::queue::declare_ok&)>& is_met) const;
-    void spend_attempt() const;
+    void await_counts(const std::string& queue,
+                      const std::function<bool(const spec::queue::declare_ok&)>& is_met) const;
+    void publish(const std::string& queue, const spec::basic::properties& properties, int count);
+    void feed_backlog();
+    void spend_attempt(const std::string& source, const std::string& destination) const;
+    void read_side_queues();
     bool read_within(std::chrono::milliseconds timeout);
     void stop_others();
 
     const queue_plan& queue_;
     journal& log_;
     std::string name_;
+    std::vector<std::string> other_queues_;
     table arguments_;
     blocking::client client_;
     blocking::batch messages_;
