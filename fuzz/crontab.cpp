@@ -29,7 +29,7 @@ void run(fuzz::input in) {
     }
     try {
         std::vector<std::string> warnings;
-        const auto entries = schedule::parse_crontab(text, "file", {}, warnings);
+        const auto entries = schedule::parse_crontab(text, "file", {}, warnings).entries;
         if (!entries.empty())
             check_next_run(entries.back().when, start);
     } catch (const tools::usage_error& mistake) {

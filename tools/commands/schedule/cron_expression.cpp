@@ -7,6 +7,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <array>
 
 namespace taskwire::tools::schedule {
@@ -168,7 +169,54 @@ std::chrono::seconds parse_period(std::string_view text) {
     return period;
 }
 
+/// Rewrites one item of a day of week, such as `2-6` or `6#1`, with the names of Quartz's numbers.
+/// Returns nothing if it has the number 0, which Quartz lacks.
+std::optional<std::string> name_quartz_days(std::string_view item) {
+    constexpr std::string_view names = "sunmontuewedthufrisat";
+    const std::string_view suffix = item.substr(std::min(item.find_first_of("/#"), item.size()));
+    std::string_view days = item.substr(0, item.size() - suffix.size());
+    const bool is_open_range = suffix.starts_with('/') && days.find('-') == std::string_view::npos;
+    std::string result;
+    while (!days.empty()) {
+        const std::string_view day = take_until(days, "-");
+        const std::size_t digit = day.find_first_of("1234567");
+        if (digit == std::string_view::npos && day.find('0') != std::string_view::npos)
+            return std::nullopt;
+        if (digit == std::string_view::npos) {
+            result += day;
+        } else {
+            result += names.substr(3 * static_cast<std::size_t>(day[digit] - '1'), 3);
+            result += day.find_first_of("Ll") != std::string_view::npos ? "L" : "";
+            result += is_open_range ? "-sat" : ""; // here the week would end on Sunday
+        }
+        result += days.empty() ? "" : "-";
+    }
+    return result.append(suffix);
+}
+
 } // namespace
+
+std::string check_weekday_numbers(const std::string& expression) {
+    if (expression.find('?') == std::string::npos)
+        return {};
+    const std::size_t start = expression.rfind(' ') + 1;
+    const std::string_view weekdays = std::string_view(expression).substr(start);
+    std::string named = expression.substr(0, start);
+    for (std::string_view rest = weekdays; !rest.empty();) {
+        const auto item = name_quartz_days(take_until(rest, ","));
+        if (!item)
+            return {};
+        named += *item + (rest.empty() ? "" : ",");
+    }
+    if (named == expression)
+        return {};
+    std::string as_cron = expression;
+    std::ranges::replace(as_cron, '?', '*');
+    return fmt::format(
+        "day of week: '{}' is ambiguous beside '?'; write '{}' if 1 is Sunday, as in "
+        "Quartz, or '{}' if 1 is Monday",
+        weekdays, named, as_cron);
+}
 
 recurrence take_recurrence(std::string_view& text, const zone& local) {
     skip_blanks(text);

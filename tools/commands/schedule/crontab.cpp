@@ -184,15 +184,6 @@ std::string entry::task_id(instant time) const {
     return key + "-" + stamp;
 }
 
-void warn_of_quartz(const entry& parsed, std::vector<std::string>& warnings) {
-    const std::string& expression = parsed.when_text;
-    const std::string weekdays = expression.substr(expression.rfind(' ') + 1);
-    if (expression.find('?') != std::string::npos && weekdays.find_first_of("1234567") == 0)
-        warnings.push_back(fmt::format("day of week: '{}' counts Monday as 1, but Quartz counts "
-                                       "Sunday as 1; use names, as in mon-fri or friL",
-                                       weekdays));
-}
-
 void check_scheduled_queue(const std::string& queue) {
     check_queue(queue);
     if (schedule_queue_of(queue).size() > short_string_size_max)
@@ -221,9 +212,9 @@ entry parse_entry(std::string_view expression, const zone& local, std::string_vi
     return result;
 }
 
-std::vector<entry> parse_crontab(std::string_view text, std::string_view path, zone local,
-                                 std::vector<std::string>& warnings) {
-    std::vector<entry> entries;
+crontab parse_crontab(std::string_view text, std::string_view path, zone local,
+                      std::vector<std::string>& warnings) {
+    crontab result;
     repeat_finder repeats;
     for (std::size_t number = 1; !text.empty(); ++number) {
         std::string_view line = take_until(text, "\n");
@@ -238,19 +229,22 @@ std::vector<entry> parse_crontab(std::string_view text, std::string_view path, z
             std::vector<std::string> doubts;
             entry parsed = parse_line(line, local, doubts);
             parsed.line = number;
-            warn_of_quartz(parsed, doubts);
-            if (const std::size_t first = repeats.add(parsed); first != 0)
+            if (const std::string error = check_weekday_numbers(parsed.when_text); !error.empty())
+                result.errors.push_back(fmt::format("{}:{}: {}", path, number, error));
+            else if (const std::size_t first = repeats.add(parsed); first != 0)
                 doubts.push_back(fmt::format(
                     "ignoring a repeat of line {}; to run both, give each a name", first));
             else
-                entries.push_back(std::move(parsed));
+                result.entries.push_back(std::move(parsed));
             for (const std::string& each : doubts)
                 warnings.push_back(fmt::format("{}:{}: {}", path, number, each));
         } catch (const usage_error& mistake) {
             throw usage_error(fmt::format("{}:{}: {}", path, number, mistake.what()));
         }
     }
-    return entries;
+    if (result.entries.empty() && !result.errors.empty())
+        throw usage_error(result.errors.front());
+    return result;
 }
 
 } // namespace taskwire::tools::schedule

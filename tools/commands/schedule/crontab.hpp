@@ -28,18 +28,21 @@ struct entry {
     std::string task_id(instant time) const;
 };
 
+struct crontab {
+    std::vector<entry> entries;
+    std::vector<std::string> errors = {}; // one for each entry that is skipped
+};
+
 /// Builds an entry from its parts. The caller must check `queue` with check_scheduled_queue().
 entry parse_entry(std::string_view expression, const zone& local, std::string_view queue,
                   std::string_view body, std::string_view name = {});
 
 /// Parses the entries in `text`, which comes from read_text_file(). The zone `local` applies up to
 /// the first CRON_TZ line. Errors and warnings start with `path` and the line number. A repeated
-/// entry is left out, with a warning; a repeated name is an error.
-std::vector<entry> parse_crontab(std::string_view text, std::string_view path, zone local,
-                                 std::vector<std::string>& warnings);
-
-/// Adds a warning if the entry may be from Quartz, which numbers the days of the week differently.
-void warn_of_quartz(const entry& parsed, std::vector<std::string>& warnings);
+/// entry is left out, with a warning; a repeated name is an error. An entry with ambiguous days of
+/// the week is skipped if there are other entries, and is an error otherwise.
+crontab parse_crontab(std::string_view text, std::string_view path, zone local,
+                      std::vector<std::string>& warnings);
 
 /// Throws if QUEUE is not a valid name, or if the name QUEUE.schedule would be too long.
 void check_scheduled_queue(const std::string& queue);

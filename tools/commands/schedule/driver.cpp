@@ -57,7 +57,7 @@ int driver::run() {
         reload_signal_.add(SIGHUP);
         await_reload();
     }
-    load(options_.entries, true);
+    load(options_.table, true);
     advance();
     asio::co_spawn(strand_, connect(), escalate);
     io_.run();
@@ -66,18 +66,21 @@ int driver::run() {
 
 // --- the entries
 
-void driver::load(const std::vector<entry>& entries, bool is_start) {
+void driver::load(const crontab& table, bool is_start) {
+    for (const std::string& each : table.errors)
+        log_.error(each, "this entry is skipped; the others run");
+    skipped_entry_ = table.errors.empty() ? "" : "an entry is skipped: " + table.errors.front();
     observe_clock();
     const instant now = corrected_time();
     std::map<std::string, std::vector<entry>> by_queue;
-    for (const entry& each : entries) {
+    for (const entry& each : table.entries) {
         by_queue[each.queue].push_back(each);
         if (const auto [added, is_new] = lanes_.try_emplace(each.queue, options_.catch_up); is_new)
             added->second.is_starting = is_start;
     }
     for (auto& [queue, work] : lanes_)
         work.runs.set_entries(by_queue[queue], now, is_start);
-    run_log_.on_loaded(entries, now);
+    run_log_.on_loaded(table.entries, now);
 }
 
 void driver::await_reload() {
@@ -86,12 +89,12 @@ void driver::await_reload() {
             return;
         try {
             std::vector<std::string> warnings;
-            const std::vector<entry> entries = read_entries(options_, warnings);
+            const crontab table = read_crontab(options_, warnings);
             log_.info("reloaded " + options_.file);
             for (const std::string& each : warnings)
                 log_.warning(each);
             zone::forget_rules();
-            load(entries, false);
+            load(table, false);
             has_reload_failed_ = false;
         } catch (const usage_error& mistake) {
             has_reload_failed_ = true;
@@ -256,7 +259,7 @@ std::string driver::obstacle() const {
             return work.problem;
         is_starting = is_starting || work.is_starting;
     }
-    return is_starting ? "starting" : "";
+    return is_starting ? "starting" : skipped_entry_;
 }
 
 health::response driver::respond(const health::request& request) const {

@@ -47,7 +47,7 @@ class driver {
         bool is_unusable = false; // a configuration or permission error at start-up
     };
 
-    void load(const std::vector<entry>& entries, bool is_start);
+    void load(const crontab& table, bool is_start);
     void await_reload();
 
     asio::awaitable<void> connect();
@@ -90,6 +90,7 @@ class driver {
     std::map<std::string, lane> lanes_; // by queue
     clock_tracker clock_;
     std::string alarm_; // why the broker blocks publishers; "" if it does not
+    std::string skipped_entry_; // why one is skipped; "" if none is
     alarm_clock timer_;
     end_signals stop_signals_;
     asio::signal_set reload_signal_;

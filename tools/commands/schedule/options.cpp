@@ -1,5 +1,6 @@
 #include <commands/schedule/options.hpp>
 
+#include <commands/schedule/cron_expression.hpp>
 #include <commands/schedule/planner.hpp>
 #include <common/cli/takes.hpp>
 #include <common/cli/text_file.hpp>
@@ -121,7 +122,8 @@ entry parse_operands(std::vector<std::string> words, schedule_options& options) 
     const bool has_queue = words.size() > 1;
     words.resize(3);
     entry result = parse_entry(words[0], options.local, words[1], words[2], options.name);
-    warn_of_quartz(result, options.shared.warnings);
+    if (const std::string error = check_weekday_numbers(result.when_text); !error.empty())
+        throw usage_error(error);
     if (has_queue)
         check_scheduled_queue(result.queue);
     else if (!options.next_count)
@@ -174,21 +176,22 @@ std::optional<std::string> parse_schedule_options(const std::vector<std::string>
         out.from = std::chrono::floor<std::chrono::seconds>(start);
     }
     if (out.file.empty())
-        out.entries = {parse_operands(line.operands, out)};
+        out.table = {{parse_operands(line.operands, out)}};
     else if (line.operands.empty())
-        out.entries = read_entries(out, out.shared.warnings);
+        out.table = read_crontab(out, out.shared.warnings);
     else
         throw usage_error("give either WHEN and QUEUE, or --file");
+    if (!out.table.errors.empty() && (out.next_count || out.shows_status))
+        throw usage_error(out.table.errors.front());
     return std::nullopt;
 }
 
-std::vector<entry> read_entries(const schedule_options& options,
-                                std::vector<std::string>& warnings) {
-    std::vector<entry> entries = parse_crontab(read_text_file("--file", options.file), options.file,
-                                               options.local, warnings);
-    if (entries.empty())
+crontab read_crontab(const schedule_options& options, std::vector<std::string>& warnings) {
+    crontab table = parse_crontab(read_text_file("--file", options.file), options.file,
+                                  options.local, warnings);
+    if (table.entries.empty())
         warnings.push_back(options.file + " has no entries");
-    return entries;
+    return table;
 }
 
 command_table manual_table() {

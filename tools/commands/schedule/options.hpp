@@ -8,7 +8,7 @@ namespace taskwire::tools::schedule {
 
 struct schedule_options {
     shared_options shared;
-    std::vector<entry> entries;
+    crontab table;
     std::string file; // "" if the entry is on the command line
     std::string name; // --name: the name of the entry on the command line
     zone local;
@@ -29,8 +29,7 @@ std::optional<std::string> parse_schedule_options(const std::vector<std::string>
                                                   schedule_options& out);
 
 /// Reads the file of --file. *Errors*: throws usage_error.
-std::vector<entry> read_entries(const schedule_options& options,
-                                std::vector<std::string>& warnings);
+crontab read_crontab(const schedule_options& options, std::vector<std::string>& warnings);
 
 command_table manual_table();
 

@@ -23,7 +23,7 @@ int print_next_runs(const schedule_options& options, std::uint64_t count) {
     constexpr instant calendar_end = std::chrono::sys_days{std::chrono::year{10'000} / 1 / 1};
     const instant start = options.from.value_or(current_time());
     std::set<std::pair<instant, const entry*>> upcoming;
-    for (const entry& each : options.entries)
+    for (const entry& each : options.table.entries)
         upcoming.emplace(each.when.next(start), &each);
     for (; count > 0 && !upcoming.empty() && upcoming.begin()->first < calendar_end; --count) {
         const auto [time, source] = *upcoming.begin();

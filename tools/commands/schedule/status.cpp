@@ -97,7 +97,7 @@ asio::awaitable<void> status_check::read() {
         give_up(fmt::format("the broker has paused publishers: {}", reason));
     });
     std::set<std::string> queues;
-    for (const entry& each : options_.entries)
+    for (const entry& each : options_.table.entries)
         queues.insert(each.queue);
     try {
         co_await pool_.open_main();
@@ -131,7 +131,7 @@ asio::awaitable<void> status_check::read_queue(std::string queue) {
             co_await reader.release(queue_history);
         }
         const instant now = current_time() + clock_offset_.value_or(std::chrono::seconds{});
-        for (const entry& each : options_.entries)
+        for (const entry& each : options_.table.entries)
             if (each.queue == queue)
                 statuses_[each.key] = status_of(each, queue_history, now, options_.grace);
     } catch (const advice_error& failed) {
@@ -158,7 +158,7 @@ void status_check::give_up(const std::string& problem) {
 exit_code status_check::print() {
     std::vector<text_row> rows{{"ENTRY", "WHEN", "QUEUE", "LAST RUN", "NEXT RUN", "STATE"}};
     std::vector<std::string> objects;
-    for (const entry& each : options_.entries) {
+    for (const entry& each : options_.table.entries) {
         const entry_status& status = statuses_[each.key];
         rows.push_back(status_row(each, status));
         objects.push_back(status_json(each, status));

@@ -306,6 +306,11 @@ class layout_finder {
                                                    "that line is a task, give --no-header",
                                                    header.line));
         }
+        if (!options_.header_line && starts_with_data(table))
+            fail(fmt::format("line {}: the header looks like data", header.line),
+                 fmt::format("if it is a task, give --no-header; if it is the header, give "
+                             "--header-line {}; if it is a title, give the header's line",
+                             header.line));
     }
 
     /// Adds an unnamed first column for R's row names, for which R writes no header cell. Only a
@@ -330,9 +335,6 @@ class layout_finder {
         // A lone `#` is a usual name for a column of row numbers.
         if (first.starts_with('#') && first != "#")
             warn("starts with '#'; if it is a comment, give --header-line N");
-        else if (has_number(header) || starts_with_address(table))
-            warn("looks like data; if it is a task, give --no-header, and if it is a title, "
-                 "--header-line N");
         else if (first.ends_with(':') || (header.width() == 1 && header.cells.size() > 1))
             warn("looks like a title; if it is one, give --header-line N");
         else if (std::ranges::any_of(table, is_wider))

@@ -111,6 +111,14 @@ bool lists_years(const sample_row& row) {
     return count >= 4;
 }
 
+/// True for `,0,1`, the header that pandas writes for an index and columns without names.
+bool is_pandas_default(const sample_row& row) {
+    for (std::size_t column = 1; column < row.cells.size(); ++column)
+        if (row.cells[column] != std::to_string(column - 1))
+            return false;
+    return row.cells.front().empty();
+}
+
 /// True if the last row is more likely one more value of a single column than a header without
 /// rows.
 bool ends_single_column(std::span<const sample_row> rows) {
@@ -242,7 +250,9 @@ bool has_number(const sample_row& row) {
     return std::ranges::any_of(row.cells, is_numeric) && !lists_years(row);
 }
 
-bool starts_with_address(std::span<const sample_row> rows) {
+bool starts_with_data(std::span<const sample_row> rows) {
+    if (has_number(rows.front()))
+        return !is_pandas_default(rows.front());
     const std::vector<std::string>& cells = rows.front().cells;
     for (const sample_row& row : rows.subspan(1))
         for (std::size_t column = 0; column < std::min(cells.size(), row.cells.size()); ++column)

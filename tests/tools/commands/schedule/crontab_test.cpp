@@ -1,3 +1,4 @@
+#include <commands/schedule/cron_expression.hpp>
 #include <commands/schedule/crontab.hpp>
 #include <common/cli/usage_error.hpp>
 #include <common/units/time_point.hpp>
@@ -22,11 +23,38 @@ void check_runs(const std::string& expression, const char* zone_name,
 
 std::vector<entry> entries_of(std::string_view text) {
     std::vector<std::string> warnings;
-    return parse_crontab(text, "file", {}, warnings);
+    return parse_crontab(text, "file", {}, warnings).entries;
 }
 
 std::string key_of(std::string_view text) {
     return entries_of(text).at(0).key;
+}
+
+TEST_CASE("Quartz's numeric weekdays are refused, and shown as names") {
+    for (const auto& [numbers, names] : {std::pair<std::string, std::string>{"2-6", "mon-fri"},
+                                         {"1,07", "sun,sat"},
+                                         {"mon,4", "mon,wed"},
+                                         {"6L", "friL"},
+                                         {"L6", "friL"},
+                                         {"2#1", "mon#1"},
+                                         {"2-6/2", "mon-fri/2"},
+                                         {"2/2", "mon-sat/2"}}) {
+        const std::string error = check_weekday_numbers("0 3 ? * " + numbers);
+        CHECK(error.find("write '0 3 ? * " + names + "' if") != std::string::npos);
+        CHECK(error.find("or '0 3 * * " + numbers + "' if") != std::string::npos);
+        CHECK(entries_of("0 3 ? * " + names + " q").size() == 1);
+    }
+    for (const char* each : {"0 3 * * 2-6", "0 3 1 * ?", "0 3 ? * mon#1", "0 3 ? * */2",
+                             "0 3 ? * mon/2", "0 3 ? * 0-4", "@every 5s"})
+        CHECK(check_weekday_numbers(each).empty());
+}
+
+TEST_CASE("a Quartz entry is skipped only beside other entries") {
+    std::vector<std::string> warnings;
+    const crontab table = parse_crontab("@daily a\n0 3 ? * 2 b", "file", {}, warnings);
+    CHECK(table.entries.size() == 1);
+    CHECK(table.errors.at(0).starts_with("file:2: day of week"));
+    CHECK_THROWS_AS(entries_of("0 3 ? * 2 b"), usage_error);
 }
 
 TEST_CASE("a fixed time that the clock skips runs after the gap") {
@@ -111,7 +139,7 @@ TEST_CASE("days can be counted within their month") {
     check_runs("0 0 ? * mon#1", "UTC", {"2027-03-01T00:00", "2027-04-05T00:00"});
     check_runs("0 0 * * friL", "UTC", {"2027-12-01T00:00", "2027-12-31T00:00", "2028-01-28T00:00"});
     check_runs("0 0 * feb 7#5", "UTC", {"2088-02-29T00:00", "2128-02-29T00:00"});
-    CHECK(key_of("0 0 ? * 5L q") == key_of("0 0 * * L5 q"));
+    CHECK(key_of("0 0 ? * friL q") == key_of("0 0 * * L5 q"));
 }
 
 TEST_CASE("a name identifies an entry within its queue") {
@@ -129,7 +157,7 @@ TEST_CASE("a name identifies an entry within its queue") {
 TEST_CASE("a line that was probably meant otherwise draws a warning") {
     const auto warning_count = [](const std::string& rest) {
         std::vector<std::string> warnings;
-        CHECK(parse_crontab("0 3 * * * " + rest, "file", {}, warnings).size() == 1);
+        CHECK(parse_crontab("0 3 * * * " + rest, "file", {}, warnings).entries.size() == 1);
         return warnings.size();
     };
     for (const std::string doubtful :

@@ -27,7 +27,7 @@ planner started_at(std::int64_t now, std::size_t catch_up = 1) {
 
 std::vector<entry> file_of(std::string_view text) {
     std::vector<std::string> warnings;
-    return parse_crontab(text, "file", {}, warnings);
+    return parse_crontab(text, "file", {}, warnings).entries;
 }
 
 planner started_with(std::string_view file, std::int64_t now) {

@@ -251,6 +251,19 @@ class Schedule(AdminCase):
             last = re.search(rf'last_run_timestamp_seconds{{queue="{self.queue}",entry="tick"}} (\d+)', metrics)[1]
             self.assertTrue(started_at < int(last) <= time.time())
 
+    def test_a_quartz_entry_is_skipped_and_fails_readiness(self):
+        text = f"@every 1s {self.queue}\n0 3 ? * 2-6 {self.queue}"
+        scheduler = self.schedule_file(text, "--create", "--health", self.health)
+        self.assertIn("write '0 3 ? * mon-fri'", self.hear(scheduler, "schedule:2: "))
+        until(lambda: "an entry is skipped" in self.ask("/ready"), "the end of the start")
+        self.assertIn(" 503 ", self.ask("/ready"))
+        self.hear(scheduler, "published")
+        self.taskwire("schedule", "--next", "1", "--file", self.file, expect=64)
+        self.file.write_text(text.replace("2-6", "mon-fri"))
+        scheduler.send_signal(signal.SIGHUP)
+        self.hear(scheduler, "reloaded")
+        self.assertIn(" 200 ", self.ask("/ready"))
+
     def test_removing_the_last_entry_of_a_queue_is_recorded(self):
         scheduler = self.schedule_file(f"@every 1s {self.queue}", "--create")
         self.hear(scheduler, "published")
@@ -377,7 +390,7 @@ class Schedule(AdminCase):
     def test_a_quartz_expression_is_not_misread_in_silence(self):
         self.file.write_text("0 3 ? * 6L q")
         for entries in (["--file", self.file], ["0 3 ? * 2-6"]):
-            self.assertIn("Quartz", self.taskwire("schedule", "--next", "1", *entries)[1])
+            self.assertIn("Quartz", self.taskwire("schedule", "--next", "1", *entries, expect=64)[1])
         self.assertEqual("", self.taskwire("schedule", "--next", "1", "0 3 ? * mon#1")[1])
         self.assertIn("no offset", self.taskwire("schedule", "--next", "1", "0 3 L-1 * ?", expect=64)[1])
 

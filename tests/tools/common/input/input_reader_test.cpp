@@ -254,7 +254,12 @@ TEST_CASE("a rectangular table gives exactly its rows, wherever it has empty row
         }
         CAPTURE(text);
         const std::size_t cut = random() % text.size();
-        input_reader reader({.format = input_format::csv});
+        csv_options options;
+        if (std::count(names.begin(), names.begin() + std::ptrdiff_t(width), "2024") > 0) {
+            REQUIRE(read_csv(text).tasks.starts_with("line 1: the header looks like data"));
+            options.header_line = 1;
+        }
+        input_reader reader({.format = input_format::csv, .csv = options});
         std::string tasks;
         const auto read = [&](std::string_view chunk, more_input more) {
             const record_batch& batch = reader.read(chunk, more);
@@ -291,14 +296,21 @@ TEST_CASE("advice has a line number only if the table starts there") {
         CHECK(read_csv(each).mentions("--header-line N with the line number"));
 }
 
-TEST_CASE("a header that looks like data, or has no rows, is reported") {
-    for (const char* each : {"logo,https://x.org/a\nmap,none\n", "ann@x.org\nbo@x.org\n",
-                             "/srv/a\n/opt/b\n", "C:\\a\nD:\\b\n", "in/a.jpg\nout/b.png\n",
-                             "a.jpg\nb.jpg\n", "in/a\nin/b\n", "sea,photo\n"}) {
+TEST_CASE("a header that looks like data is refused, and one without rows is reported") {
+    for (const char* each :
+         {"logo,https://x.org/a\nmap,none\n", "ann@x.org\nbo@x.org\n", "/srv/a\n/opt/b\n",
+          "C:\\a\nD:\\b\n", "in/a.jpg\nout/b.png\n", "a.jpg\nb.jpg\n", "in/a\nin/b\n",
+          "ann,3\nbo,4\n", "#f00,3\n#0f0,4\n"}) {
         CAPTURE(each);
-        CHECK(read_csv(each).warnings.find("give --no-header") != std::string::npos);
+        CHECK(read_csv(each).tasks.starts_with("line 1: the header looks like data"));
+        CHECK(read_csv(each).mentions("--no-header"));
+        CHECK(read_csv(each).mentions("--header-line 1"));
+        CHECK(std::ranges::count(read_csv(each, {.header_line = 1}).tasks, '\n') == 1);
         CHECK(read_csv(each, {.header_line = 1}).warnings.empty());
+        CHECK(std::ranges::count(read_csv(each, {.lacks_header = true}).tasks, '\n') == 2);
     }
+    CHECK(read_csv("ann,3\nbo,4\n", {.columns = {"name", "count"}}).mentions("looks like data"));
+    CHECK(read_csv("sea,photo\n").warnings.find("give --no-header") != std::string::npos);
     CHECK(read_csv("km/h,user.id,@type,hits@10\n1,2,a,3\n").warnings.empty());
     CHECK(read_csv("").warnings.empty());
     CHECK(read_csv("\n").warnings.starts_with("the input has no header"));
@@ -314,7 +326,7 @@ TEST_CASE("a repeated header is recognised by its cells") {
     }
     CHECK(read_csv("url\na\nurl\n").mentions(R"({"url":"url"})"));
     CHECK(read_csv("url\na\nurl\n").warnings.starts_with("line 3 repeats the header, but"));
-    CHECK(read_csv("0,1\n1,0\n").mentions(R"({"0":"1","1":"0"})"));
+    CHECK(read_csv("0,1\n1,0\n", {.header_line = 1}).mentions(R"({"0":"1","1":"0"})"));
     CHECK(read_csv("a,b\nb,b\n").mentions(R"({"a":"b","b":"b"})"));
 }
 
@@ -407,7 +419,9 @@ TEST_CASE("a single column of lists is not taken for a title and a table") {
     for (const char* lists : {"to\na@x;b@x;c@x\nd@x;e@x;f@x\n", "to\nann;bo;cy\ndi;ed;fay\n"}) {
         CHECK(read_csv(lists).tasks.starts_with("line 1: the header is unclear"));
         CHECK(read_csv(lists, {.allows_ragged_rows = true}).tasks.starts_with("line 1: "));
-        CHECK(read_csv(lists, {.separator = ';'}).warnings.starts_with("line 2 is the header"));
+        const read_result split = read_csv(lists, {.separator = ';'});
+        CHECK((split.mentions("line 2: the header looks like data") == (lists[4] == '@')));
+        CHECK((split.warnings.starts_with("line 2 is the header") == (lists[4] != '@')));
         CHECK(read_csv(lists, {.header_line = 1}).tasks.starts_with(R"({"to":"a)"));
     }
 }
@@ -515,7 +529,7 @@ TEST_CASE("a damaged row does not decide the separator") {
     CHECK(read_csv("a;1,5;x\nb;2,5;y\nc;2,5\n", {.lacks_header = true}).mentions("could be"));
     CHECK(read_csv("a\nb,1\nc,2\n", {.lacks_header = true, .columns = {"p", "s"}})
               .mentions(R"({"p":"b","s":"1"})"));
-    CHECK(read_csv("a.jpg,10\nb.jpg,20\n").warnings.starts_with("line 1 is taken as the header"));
+    CHECK(read_csv("a.jpg,10\nb.jpg,20\n").tasks.starts_with("line 1: the header looks like data"));
 }
 
 TEST_CASE("a comment that fits the table is not taken as the header silently") {
