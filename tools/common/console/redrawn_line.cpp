@@ -2,6 +2,8 @@
 
 #include <common/io/carriage_return.hpp>
 
+#include <unistd.h>
+
 #include <utility>
 
 namespace taskwire::tools {
@@ -9,6 +11,11 @@ namespace taskwire::tools {
 namespace {
 
 constexpr std::string_view erase_sequence = "\r\x1b[K";
+
+bool is_in_background(int terminal) {
+    const pid_t foreground = ::tcgetpgrp(terminal); // fails unless it is the controlling terminal
+    return foreground > 0 && foreground != ::getpgrp();
+}
 
 } // namespace
 
@@ -26,7 +33,7 @@ void redrawn_line::follow_cursor(std::string_view bytes) {
 /// While messages are unread there is no update: its numbers would be old when they are read.
 bool redrawn_line::due(clock::time_point now) const {
     return enabled_ && !is_displaced_ && to_.pending() == 0 &&
-           (!ever_drawn_ || now - drawn_at_ >= interval);
+           (!ever_drawn_ || now - drawn_at_ >= interval) && !is_in_background(descriptor_);
 }
 
 void redrawn_line::update(std::string_view line, clock::time_point now) {
@@ -41,7 +48,7 @@ void redrawn_line::update(std::string_view line, clock::time_point now) {
 void redrawn_line::print(std::string_view text) {
     if (to_.pending() > 0) // text may be dropped, and the notice must not follow the drawn line
         erase();
-    if (shown_.empty()) {
+    if (!is_shown()) {
         write(text);
         return;
     }
@@ -69,8 +76,15 @@ void redrawn_line::reclaim() {
         write({});
 }
 
+/// After Ctrl-Z and `bg`, the last line of the screen belongs to the shell.
+bool redrawn_line::is_shown() {
+    if (!shown_.empty() && is_in_background(descriptor_))
+        shown_.clear();
+    return !shown_.empty();
+}
+
 void redrawn_line::erase() {
-    if (!shown_.empty()) {
+    if (is_shown()) {
         shown_.clear();
         to_.control(erase_sequence);
     }

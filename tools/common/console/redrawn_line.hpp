@@ -11,6 +11,7 @@ namespace taskwire::tools {
 
 /// A line at the bottom of a terminal that is redrawn again and again, below ordinary messages.
 /// Everything else for the same terminal must go through print(), or it would overwrite the line.
+/// A background job draws no line, because that would erase what the user types.
 /// It never waits for the terminal's reader: see stderr_buffer.
 /// *Lifetimes*: the descriptor is borrowed; the destructor erases the line.
 /// *Thread safety*: none.
@@ -23,7 +24,8 @@ class redrawn_line {
     static constexpr std::size_t backlog_max = stderr_buffer::backlog_max;
 
     /// If not `enabled`, the line is never drawn, but messages are printed.
-    redrawn_line(int descriptor, bool enabled) : to_(descriptor), enabled_(enabled) {}
+    redrawn_line(int descriptor, bool enabled)
+        : to_(descriptor), descriptor_(descriptor), enabled_(enabled) {}
     redrawn_line(const redrawn_line&) = delete;
     redrawn_line& operator=(const redrawn_line&) = delete;
     ~redrawn_line() { erase(); }
@@ -68,10 +70,12 @@ class redrawn_line {
     void erase();
 
   private:
+    bool is_shown();
     void write(std::string_view text);
     void follow_cursor(std::string_view bytes);
 
     stderr_buffer to_;
+    int descriptor_;
     bool enabled_;
     bool ever_drawn_ = false;
     bool is_mid_line_ = false; // the cursor, after the other output's last write

@@ -8,6 +8,7 @@ import pty
 import signal
 
 import worker_support
+from harness.process import spawn
 from terminal import needs_terminal, shown_on
 from unread import unread
 from worker_support import Gate, WorkerCase
@@ -43,6 +44,19 @@ class Modes(WorkerCase):
                    env={**os.environ, "TERM": "xterm"})
         os.close(theirs)
         self.assertIn(b"apple\r\n", shown_on(ours))
+
+    @needs_terminal
+    def test_only_a_foreground_job_draws_the_status_line(self):
+        for job, is_drawn in (('"$@"; exit', True), ('"$@" & wait', False)):
+            self.given(b"apple")
+            ours, theirs = pty.openpty()
+            worker = self.command("--exit-when-idle", "1s", self.queue, "true")
+            spawn(self, ["setsid", "--ctty", "bash", "-mc", job, "bash", *worker], stdin=theirs, stdout=theirs,
+                  stderr=theirs, env={**os.environ, "TERM": "xterm"})
+            os.close(theirs)
+            shown = shown_on(ours)
+            self.assertIn(b"1 ok", shown)
+            self.assertEqual(b"\r\x1b[K" in shown, is_drawn, shown)
 
     def test_a_group_stays_together_up_to_its_limit(self):
         gate = Gate(self.folder.name)
