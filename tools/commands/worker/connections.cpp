@@ -49,4 +49,15 @@ asio::awaitable<side_channel> connections::open_side_channel(request_risk risk) 
     co_return side_channel(control_);
 }
 
+/// The broker refuses the probe in any case, so that monitoring sees no unroutable message. It
+/// checks the permission before the expiration. Source: RabbitMQ, rabbit_channel.erl.
+asio::awaitable<std::string> connections::find_publish_refusal() {
+    if (may_publish_)
+        co_return "";
+    const spec::basic::properties probe{.expiration = "taskwire checks its write permission"};
+    const publish_outcome outcome = co_await control_.publish("", probe, "");
+    may_publish_ = outcome.code() == reply_code::precondition_failed;
+    co_return outcome.code() == reply_code::access_refused ? outcome.text() : "";
+}
+
 } // namespace taskwire::tools::worker

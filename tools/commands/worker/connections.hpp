@@ -32,11 +32,14 @@ class connections : public connection_pool {
     bool may_use_main() const {
         return !is_short_of_channels() && !may_overflow_ && !tasks_.has_tasks_in_progress();
     }
+    /// Returns the broker's refusal if the user may not publish to queues, and otherwise "".
+    asio::awaitable<std::string> find_publish_refusal();
 
   private:
     const scheduling::scheduler& tasks_;
     control_channel control_{*this};
     bool may_overflow_;
+    bool may_publish_ = false; // the broker has shown that
 };
 
 } // namespace taskwire::tools::worker

@@ -102,20 +102,18 @@ asio::awaitable<queue_kind> read_queue_kind(client on, std::string queue,
     co_return kind;
 }
 
-asio::awaitable<std::optional<bool>> is_stream(client on, std::string queue,
-                                               bool must_be_readable) {
+asio::awaitable<queue_kind> check_for_stream(client on, std::string queue, bool must_be_readable) {
     const bool is_consumed = co_await has_consumers(on, queue);
     if (is_consumed && !must_be_readable)
-        co_return false;
+        co_return queue_kind::unknown;
     try {
         const queue_kind kind = co_await read_queue_kind(on, queue);
-        if (kind != queue_kind::unknown)
-            co_return kind == queue_kind::stream;
+        co_return kind;
     } catch (const error& fault) {
         if (fault.code() != reply_code::access_refused || must_be_readable)
             throw;
     }
-    co_return std::nullopt;
+    co_return queue_kind::unknown;
 }
 
 asio::awaitable<bool> exchange_may_exist(client on, std::string exchange) {

@@ -46,14 +46,12 @@ asio::awaitable<queue_kind> read_queue_kind(client on, std::string queue);
 asio::awaitable<queue_kind> read_queue_kind(client on, std::string queue,
                                             const connect_options& to);
 
-/// A stream answers like a queue, but gives every task to every reader and keeps it. Nothing if we
-/// may not ask: that takes the right to read the queue. Unless the queue has consumers, the broker
-/// logs the question as an error. Throws if there is no such queue, and if it `must_be_readable`
-/// and is not.
-asio::awaitable<std::optional<bool>> is_stream(client on, std::string queue,
-                                               bool must_be_readable = false);
+/// A stream answers like a queue, but gives every task to every reader and keeps it. This is
+/// read_queue_kind(), but `unknown` if the queue's consumers rule out a stream, or if the user may
+/// not read it. Throws if there is no such queue, and if it `must_be_readable` and is not.
+asio::awaitable<queue_kind> check_for_stream(client on, std::string queue, bool must_be_readable);
 
-/// The same for an exchange.
+/// Like may_exist(), for an exchange.
 asio::awaitable<bool> exchange_may_exist(client on, std::string exchange);
 
 /// Throws if the exchange of a binding is missing. Call it before a queue is created for them.

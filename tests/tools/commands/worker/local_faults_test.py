@@ -207,6 +207,28 @@ class ReadOnly(WorkerCase):
         out, _ = self.work("--once", self.queue, "cat")  # which needs no copy
         self.assertEqual(out, b"task")
 
+    def given_in_quorum_queue(self, **arguments):
+        self.allow("^$")
+        self.broker = self.broker.replace("guest:guest", "reader:secret")
+        self.channel.queue_declare(self.queue, durable=True, arguments={"x-queue-type": "quorum", **arguments})
+        self.channel.confirm_delivery()
+        self.publish(b"task")
+
+    def test_it_takes_no_task_that_requeues_would_drop(self):
+        if self.version >= (4, 3):
+            self.skipTest("a requeue costs no attempt")
+        self.given_in_quorum_queue()
+        self.assertIn("no write permission", self.work("--once", self.queue, "true", expect=77)[1])
+        self.assertFalse(self.take()[0].redelivered)
+        self.publish(b"dropped", b"done")
+        self.work("--once", "--retry", "none", "--failed-queue", "drop", self.queue, "false", expect=1)
+        self.allow(".*")
+        self.assertEqual(self.work("--once", self.queue, "cat")[0], b"done")
+
+    def test_it_reads_a_quorum_queue_that_dead_letters(self):
+        self.given_in_quorum_queue(**{"x-dead-letter-exchange": "amq.fanout"})
+        self.assertEqual(self.work("--once", self.queue, "cat")[0], b"task")
+
     def test_it_ends_with_a_delayed_task_too(self):
         self.allow("^$")
         self.broker = self.broker.replace("guest:guest", "reader:secret")

@@ -25,21 +25,69 @@ bool dead_letters_to(const table& arguments, const std::string& failed_queue) {
     return target && target->as_string() == failed_queue;
 }
 
+bool needs_write_permission(const worker_options& options) {
+    const bool drops_failures = options.retries.at_end == scheduling::failure_action::drop &&
+                                options.retries.attempt_limit() == 1U;
+    return options.runs_commands() &&
+           (!drops_failures || options.replies || !options.next_queue.empty());
+}
+
+/// True for a quorum queue that counts requeues, unless it is known to dead-letter a task at its
+/// delivery limit. `found` and `kind` are what the broker has already answered.
+asio::awaitable<bool> may_drop_requeued_task(connections& pool, const work_queue& queue,
+                                             const worker_options& options, queue_inspection found,
+                                             queue_kind kind) {
+    const broker_facts facts = co_await broker_facts_of(pool.main());
+    if (facts.has_free_requeue || kind == queue_kind::classic)
+        co_return false;
+    if (!found.traits.is_complete && found.obstacle.empty())
+        found = co_await inspect(pool, queue, options, true);
+    if (found.traits.is_complete && found.obstacle.empty())
+        co_return found.traits.is_quorum && !found.arguments.find("x-dead-letter-exchange");
+    // RabbitMQ 3 names no type in its answer, but has no delivery limit by default either.
+    if (!facts.can_disable_delivery_limit)
+        co_return false;
+    if (kind == queue_kind::unknown)
+        kind = co_await read_queue_kind(pool.main(), queue.name, pool.broker());
+    co_return kind == queue_kind::other;
+}
+
+/// A worker that may not publish requeues a failed task and exits, again after each restart.
+asio::awaitable<std::optional<advice>> check_write_permission(connections& pool,
+                                                              const work_queue& queue) {
+    const std::string refusal = co_await pool.find_publish_refusal();
+    if (refusal.empty())
+        co_return std::nullopt;
+    advice flaw = advise(reply_code::access_refused, refusal, queue.context);
+    flaw.problem += fmt::format(
+        ", so the worker could only requeue a failed task, until quorum queue '{}' drops it",
+        queue.name);
+    co_return flaw;
+}
+
 /// Of a queue that exists.
 asio::awaitable<std::optional<advice>> find_flaw(connections& over, const work_queue& queue,
                                                  const worker_options& options,
-                                                 bool may_be_stream) {
+                                                 const queue_inspection& found) {
     const client on = over.main();
     // With several queues, no consumer shows at the start whether the user may read this one.
     const bool must_be_readable = options.fetches_on_demand();
-    std::optional<bool> is_log;
-    if ((may_be_stream || must_be_readable) && !over.may_overflow())
-        is_log = co_await is_stream(on, queue.name, must_be_readable);
-    if (is_log.value_or(false))
+    queue_kind kind = queue_kind::unknown;
+    if ((found.may_be_stream || must_be_readable) && !over.may_overflow())
+        kind = co_await check_for_stream(on, queue.name, must_be_readable);
+    if (kind == queue_kind::stream)
         co_return advice{
             fmt::format("'{}' is a stream, which would deliver every task to every worker",
                         queue.name),
             "tasks need a quorum or a classic queue", exit_code::configuration};
+    if (needs_write_permission(options)) {
+        const bool may_drop = co_await may_drop_requeued_task(over, queue, options, found, kind);
+        std::optional<advice> flaw;
+        if (may_drop)
+            flaw = co_await check_write_permission(over, queue);
+        if (flaw)
+            co_return flaw;
+    }
     if (!requires_failed_queue(options))
         co_return std::nullopt;
     const bool has_failed_queue = co_await may_exist(on, queue.failed);
@@ -109,7 +157,7 @@ asio::awaitable<setup_result> set_up(connections& over, work_queue& queue,
                             queue.name, owner_of(queue.name)),
                 "taskwire move --retries runs retries now, and taskwire cancel takes tasks out",
                 exit_code::configuration};
-        auto flaw = co_await find_flaw(over, queue, options, found.may_be_stream);
+        auto flaw = co_await find_flaw(over, queue, options, found);
         if (flaw)
             co_return *flaw;
     } else if (options.shared.must_exist) {
