@@ -69,7 +69,7 @@ class world {
         added.loaded_at = now_ + load_time;
         for (std::size_t queue = 0; queue < options.queue_count(); ++queue)
             added.tasks.open_queue(queue, {}, now_);
-        added.tasks.on_connected(false, now_);
+        added.tasks.on_connected({}, now_);
         drive(added);
     }
     /// Adds a worker that has only the first of the limits.
@@ -102,7 +102,7 @@ class world {
         has_lost_claims_ = true;
         for (model_worker& each : workers_) {
             each.tasks.on_disconnected(now_);
-            each.tasks.on_connected(false, now_);
+            each.tasks.on_connected({}, now_);
             drive(each);
         }
     }

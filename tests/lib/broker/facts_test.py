@@ -433,9 +433,9 @@ class ConfiguredNode(Probe):
         self.broker.call(f"application:set_env(rabbit, {key}, {count}).")
         self.addCleanup(self.broker.call, f"application:unset_env(rabbit, {key}).")
 
-    def hold_delivery(self, queue, arguments=None):
+    def hold_delivery(self, queue, arguments=None, kind=QUORUM):
         """Returns a list that receives the broker's basic.cancel or channel.close."""
-        self.declare(queue, QUORUM)
+        self.declare(queue, kind)
         self.publish(queue)
         endings, deliveries = [], []
         channel = self.connection.channel()
@@ -450,6 +450,12 @@ class ConfiguredNode(Probe):
         control = self.hold_delivery("control")
         until(lambda: control, "the node's consumer timeout", self.pump)
         self.assert_fact(not self.happens(lambda: endings, is_expected=not self.fact()))
+
+    def test_classic_has_consumer_timeout(self):
+        endings = self.hold_delivery("classic", kind=CLASSIC)
+        control = self.hold_delivery("control")
+        until(lambda: control, "the node's consumer timeout", self.pump)
+        self.assert_fact(self.happens(lambda: endings, is_expected=self.fact()))
 
     def test_policy_overrides_expires(self):
         def is_gone():  # a declaration would renew the queue

@@ -356,7 +356,7 @@ void check_first_turns(tools::scheduling::scheduler_options options, rule_covera
         tools::scheduling::scheduler worker(options);
         for (std::size_t queue = 0; queue < turns.size(); ++queue)
             worker.open_queue(queue, {}, now);
-        worker.on_connected(false, now);
+        worker.on_connected({}, now);
         while (const auto next = worker.next_action()) {
             if (const auto* poll = std::get_if<action::poll>(&*next))
                 worker.on_polled(poll->queue, tools::queue_counts{.ready = 100}, now);

@@ -21,7 +21,7 @@ void worker::on_open() {
     for (const auto& [number, each] : consumers_)
         if (each.is_wanted)
             consume(number);
-    scheduler_.on_connected(options_.is_broker_patient, self_.now());
+    scheduler_.on_connected({.is_extendable = options_.is_broker_patient}, self_.now());
     carry_out();
 }
 

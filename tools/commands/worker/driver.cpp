@@ -148,7 +148,9 @@ void driver::on_reconnected() {
 asio::awaitable<void> driver::on_connected() {
     try {
         const broker_facts facts = co_await broker_facts_of(pool_.main());
-        call(&scheduler::on_connected, facts.honours_consumer_timeout);
+        call(&scheduler::on_connected,
+             scheduling::timeout_rules{.is_extendable = facts.honours_consumer_timeout,
+                                       .applies_to_classic = facts.classic_has_consumer_timeout});
     } catch (const error&) {
         co_return; // the connection is lost again
     }
@@ -301,6 +303,7 @@ void driver::on_delivery(const scheduling::origin& origin, delivery_source sourc
     }
     facts.extends_timeout = extends_timeout(scheduler_.options()) && !queue.keeps_timeout &&
                             !message->consumer_tag().empty();
+    facts.is_from_classic_queue = queue.consumer_arguments.empty(); // it refuses the argument
     if (cancellations& selections = cancellations_[origin.queue]; !selections.is_empty())
         facts.is_cancelled = selections.on_delivery(*message, facts.id, clock::now());
     report_.on_delivery(origin.queue, facts);

@@ -42,6 +42,12 @@ struct broker_facts {
     /// Source: 3.12.1, rabbit_fifo_dlx_worker.erl, handle_cast/2.
     bool leaks_own_dead_letters = true;
 
+    // --- classic queues
+
+    /// The acknowledgement timeout applies to classic queues. Only 4.3 lacks it; later versions are
+    /// assumed to have it again. Source: rabbitmq-server, pull request 17037.
+    bool classic_has_consumer_timeout = true;
+
     // --- policies
 
     /// A policy's `expires` replaces a quorum queue's x-expires, even if that is shorter.

@@ -43,13 +43,13 @@ class Cluster(Server):
 
 
 class Upgrade(ProcessCase):
-    def begin(self, version):
+    def begin(self, version, *options):
         self.cluster = Cluster(version)
         self.addCleanup(self.cluster.stop)
         self.broker = self.cluster.url
         gate = Gate(self.folder.name)
         # The script takes each consumer for one of tasks.
-        process = self.start("-v", "--no-roll-call", "--ack-deadline", "1s", "q", "--shell", gate.shell())
+        process = self.start("-v", "--no-roll-call", "--ack-deadline", "1s", *options, "q", "--shell", gate.shell())
         gate.await_begun()
         return process
 
@@ -61,6 +61,11 @@ class Upgrade(ProcessCase):
         self.cluster.move(b"4.2.0")
         self.hear(process, b"so it is held in a lease queue")
         until(lambda: self.cluster.has_heard(b"q.lease."), "a lease")
+
+    def test_a_classic_queue_gets_a_lease_again_from_4_4(self):
+        process = self.begin(b"4.3.0", "--queue-type", "classic")
+        self.cluster.move(b"4.4.0")
+        self.hear(process, b"so it is held in a lease queue")
 
     def test_the_newer_node_is_asked_to_wait(self):
         """The consumer begins there with the arguments that it had before."""

@@ -308,12 +308,28 @@ class Failures(WorkerCase):
         self.assertIn(f"'{script}': cannot execute: No such file or directory", err)
         self.until_count(2)
 
+    def test_a_command_that_is_being_replaced_is_awaited(self):
+        script = shutil.copy("/bin/cat", self.folder.name)
+        self.given(b"1")
+        process = self.start("--max-tasks", "2", self.queue, script, bufsize=0)
+        self.assertEqual(process.stdout.read(1), b"1")
+        os.remove(script)
+        self.publish(b"2")
+        self.hear(process, "No such file or directory; trying again")
+        shutil.copyfile("/bin/cat", script)
+        self.hear(process, "Permission denied; trying again")
+        os.chmod(script, 0o755)
+        out, err = self.finish(process, expect=0)
+        self.assertEqual(out, b"2")
+        self.assertIn("2 ok, 0 failed, 0 returned", err)
+
     def test_it_does_not_claim_to_wait_for_commands_that_cannot_be_executed(self):
         script = shutil.copy("/bin/true", self.folder.name)
         self.declare()
         process = self.start("-j", "4", self.queue, script)
         until(lambda: self.channel.queue_declare(self.queue, passive=True).method.consumer_count == 4, "its consumers")
         os.remove(script)
+        os.symlink(script, script)  # the worker would wait for a command that is only missing
         process.send_signal(signal.SIGSTOP)  # so that all slots start at once
         self.publish(*[b"task"] * 4)
         self.until_count(0)

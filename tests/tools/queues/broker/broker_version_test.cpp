@@ -77,4 +77,6 @@ TEST_CASE("facts change at the releases between those that broker.facts probes")
     CHECK(facts_for({4, 1, 8}).counts_direct_replies_as_unroutable);
     CHECK_FALSE(facts_for({4, 1, 8}).has_auto_delete_race);
     CHECK(facts_for({4, 2, 0}).has_auto_delete_race);
+    CHECK_FALSE(facts_for({4, 3, 0}).classic_has_consumer_timeout);
+    CHECK(facts_for({4, 4, 0}).classic_has_consumer_timeout);
 }

@@ -39,6 +39,8 @@ run_status judge(const child_result& result, const scheduling::exit_statuses& st
         // E2BIG is this task's fault; ENOMEM and the like are nobody's.
         if (result.error == E2BIG)
             return run_status::failed;
+        if (result.error == ENOENT || result.error == EACCES) // it has passed the check at start-up
+            return run_status::await_command;
         return is_program_missing(result.error) ? run_status::stop_worker : run_status::start_again;
     case ending::could_not_start:
         return is_lasting(result.error) ? run_status::stop_worker : run_status::start_again;

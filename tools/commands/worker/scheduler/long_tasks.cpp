@@ -7,7 +7,9 @@ namespace taskwire::tools::scheduling {
 
 /// The broker is about to take the task back, and the redelivery would count as a crash.
 void scheduler::on_ack_deadline(task& held_task, claim& task_claim) {
-    if (task_claim.is_extendable && has_unlimited_timeout_) {
+    const bool is_unlimited = held_task.facts.is_from_classic_queue ? !timeouts_.applies_to_classic
+                                                                    : timeouts_.is_extendable;
+    if (task_claim.is_extendable && is_unlimited) {
         task_claim.renew_at = never;
         return;
     }

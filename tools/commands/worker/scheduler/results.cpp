@@ -12,6 +12,7 @@ namespace {
 /// A service manager or a terminal signals processes one after another, so the worker and its
 /// command can get the same signal up to this long apart.
 constexpr std::chrono::seconds signal_spread{1};
+constexpr std::chrono::seconds command_wait_max{10};
 
 /// Makes `copy` a delayed task that starts after `delay`, because there may be no retry queue for
 /// exactly this delay.
@@ -49,6 +50,13 @@ void scheduler::on_run_ended(std::size_t slot, const run_result& result) {
     case run_status::failed:
         return result.died_of_stop ? on_signalled(held_task, slot, result)
                                    : fail(held_task, result);
+    case run_status::await_command: {
+        time_point& due_at = slots_[slot].command_due_at;
+        due_at = std::min(due_at, now_ + command_wait_max);
+        if (now_ < due_at)
+            return restart_later(held_task, slot, result, due_at);
+        [[fallthrough]];
+    }
     case run_status::stop_worker:
         actions_.push(task_event{.kind = event_kind::command_unusable, .error = result.error});
         begin_drain(false);
@@ -57,7 +65,7 @@ void scheduler::on_run_ended(std::size_t slot, const run_result& result) {
         held_task.started_at.reset();
         return finish(held_task, {task_outcome::handed_back});
     case run_status::start_again:
-        return restart_later(held_task, slot, result);
+        return restart_later(held_task, slot, result, never);
     }
 }
 
@@ -112,12 +120,14 @@ void scheduler::ask_for_drain(const task& held_task, const std::string& reason,
 
 /// Starts the run again after a pause. The task keeps its slot, because the broker would redeliver
 /// a handed-back task at once.
-void scheduler::restart_later(task& held_task, std::size_t slot, const run_result& result) {
+void scheduler::restart_later(task& held_task, std::size_t slot, const run_result& result,
+                              time_point latest) {
     held_task.started_at.reset();
     if (drain_.stopped_at)
         return finish(held_task, {task_outcome::handed_back});
-    const auto pause = slots_[slot].restart_pause.next();
-    enter(held_task, state::restarting{slot, now_ + pause});
+    const time_point restart_at = std::min(now_ + slots_[slot].restart_pause.next(), latest);
+    const auto pause = std::chrono::ceil<std::chrono::milliseconds>(restart_at - now_);
+    enter(held_task, state::restarting{slot, restart_at});
     emit(held_task, {.kind = event_kind::not_started, .error = result.error, .time = pause});
 }
 

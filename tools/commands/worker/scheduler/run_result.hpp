@@ -14,9 +14,10 @@ enum class run_status {
     done,
     done_then_drain, // the command also asks the worker to exit
     failed,
-    stop_worker, // the runner is broken, and would fail for every task
-    start_again, // the system is short of a resource, perhaps only briefly
-    not_now,     // the task has not started, and goes back to its queue
+    stop_worker,   // the runner is broken, and would fail for every task
+    await_command, // the command is missing, perhaps only while a deploy replaces it
+    start_again,   // the system is short of a resource, perhaps only briefly
+    not_now,       // the task has not started, and goes back to its queue
 };
 
 /// What a run has printed for --reply or --then.

@@ -179,15 +179,15 @@ void scheduler::flush_batches(time_point now) {
     update();
 }
 
-void scheduler::on_connected(bool has_unlimited_timeout, time_point now) {
+void scheduler::on_connected(timeout_rules timeouts, time_point now) {
     now_ = now;
-    has_unlimited_timeout_ = has_unlimited_timeout;
+    timeouts_ = timeouts;
     for (queue_state& each : queues_)
         each.search.start(now);
     is_connected_ = true;
     unacknowledged_.clear();
     history_.finished().on_reconnected(now);
-    poller_.on_connected(has_unlimited_timeout, now);
+    poller_.on_connected(timeouts.is_extendable, now);
     update();
 }
 

@@ -35,6 +35,12 @@ enum class channel_loss {
     broken,    // as if the connection was lost
 };
 
+/// How a broker applies its consumer timeout.
+struct timeout_rules {
+    bool is_extendable = false; // a consumer of a quorum queue can extend it without limit
+    bool applies_to_classic = true;
+};
+
 /// Decides which tasks a worker takes, when they run, and how they end. The scheduler has no I/O
 /// and no clock. Its driver reports what happens, executes next_action() until there is none, and
 /// calls on_deadline() in time. The lifecycle decides when the scheduler drains, stops or aborts.
@@ -114,8 +120,7 @@ class scheduler {
 
     // --- other inputs
     void on_deadline(time_point now);
-    /// `has_unlimited_timeout`: this broker lets consumers extend their timeout without limit.
-    void on_connected(bool has_unlimited_timeout, time_point now);
+    void on_connected(timeout_rules timeouts, time_point now);
     void on_disconnected(time_point now);
     /// The permits of --shared-jobs are presumed lost. With --on-lost kill, the running tasks are
     /// terminated and requeued.
@@ -242,7 +247,8 @@ class scheduler {
     // results.cpp: from the end of a run to an outcome
     void on_run_ended(std::size_t slot, const run_result& result);
     void on_batch_ended(std::size_t slot, const run_result& result);
-    void restart_later(task& held_task, std::size_t slot, const run_result& result);
+    void restart_later(task& held_task, std::size_t slot, const run_result& result,
+                       time_point latest);
     void on_signalled(task& held_task, std::size_t slot, const run_result& result);
     void end_with_worker(task& held_task, const run_result& result);
     void fail(task& held_task, run_result result);
@@ -316,7 +322,7 @@ class scheduler {
     capacity room_; // the room for tasks, as measured by the last update()
     drain_state drain_;
     bool is_connected_ = false;
-    bool has_unlimited_timeout_ = false;
+    timeout_rules timeouts_;
     /// If true, each polled queue may use only its own share of the prefetch.
     bool is_prefetch_divided_ = false;
     bool has_connection_ended_ = false;

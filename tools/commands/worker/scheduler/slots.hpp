@@ -20,6 +20,7 @@ struct slot {
     bool is_terminated = false;            // that run
     bool is_starting = false;              // the rates have not counted that run yet
     backoff restart_pause{std::chrono::seconds{1}, std::chrono::seconds{30}};
+    time_point command_due_at = never; // when the run stops waiting for a missing command
 };
 
 /// *Thread safety*: none.
@@ -41,6 +42,7 @@ class slots {
         all_[number].queue = queue;
         all_[number].task_count = task_count;
         all_[number].restart_pause.reset();
+        all_[number].command_due_at = never;
         ++by_queue_[queue];
         return number;
     }

@@ -22,8 +22,9 @@ struct task_facts {
     bool fits_batch = true; // its body can be told from the others
     bool wants_reply = false;
     std::size_t reply_address = 0; // a hash of reply_to
-    /// It came to a consumer that has asked for an unlimited timeout; basic.get cannot ask.
+    /// It came to a consumer that wants an unlimited timeout; basic.get cannot ask for one.
     bool extends_timeout = true;
+    bool is_from_classic_queue = false; // whose consumers cannot ask either
     bool is_cancelled = false; // by an operator
 };
 

@@ -64,8 +64,9 @@ TEST_SUITE("verdict") {
         const auto of_exec = [](int error) {
             return judge(failed_with(ending::could_not_execute, error), {});
         };
-        CHECK(of_exec(ENOENT) == scheduling::run_status::stop_worker);
-        CHECK(of_exec(EACCES) == scheduling::run_status::stop_worker);
+        CHECK(of_exec(ENOENT) == scheduling::run_status::await_command);
+        CHECK(of_exec(EACCES) == scheduling::run_status::await_command);
+        CHECK(of_exec(ELOOP) == scheduling::run_status::stop_worker);
         CHECK(of_exec(E2BIG) == scheduling::run_status::failed);
         CHECK(of_exec(ENOMEM) == scheduling::run_status::start_again);
         CHECK(judge(failed_with(ending::could_not_start, EAGAIN), {}) ==

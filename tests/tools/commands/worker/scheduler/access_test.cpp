@@ -51,7 +51,7 @@ TEST_SUITE("consumers of several queues") {
     TEST_CASE("fetch a task, if they can extend its timeout") {
         for (const bool can_extend : {false, true}) {
             fixture worker({.weights = {1, 1}}, {{.is_quorum = true}, {}});
-            worker.tasks.on_connected(can_extend, worker.now);
+            worker.tasks.on_connected({.is_extendable = can_extend}, worker.now);
             CHECK(worker.answer_polls({1, 0}).one<action::fetch>().uses_consumer == can_extend);
         }
     }
@@ -67,7 +67,7 @@ TEST_SUITE("a worker with one queue and --poll") {
 
     TEST_CASE("uses no consumer to extend the timeout of a task") {
         fixture worker({.always_polls = true}, {{.is_quorum = true}});
-        worker.tasks.on_connected(true, worker.now);
+        worker.tasks.on_connected({.is_extendable = true}, worker.now);
         CHECK_FALSE(worker.answer_polls({1}).one<action::fetch>().uses_consumer);
     }
 }
@@ -133,7 +133,7 @@ TEST_CASE("a worker that drains fetches its own task again after a reconnect") {
     fixture worker({.task_count_max = 1});
     const auto task = worker.deliver("a");
     worker.tasks.on_disconnected(worker.now);
-    worker.unsubscribe().tasks.on_connected(false, worker.now);
+    worker.unsubscribe().tasks.on_connected({}, worker.now);
     const auto again = worker.after(200ms).answer_polls({5}).answer_fetch("a", 4, true);
     CHECK(worker.emits(event_kind::runs_already));
     CHECK(worker.after(1min).actions.empty());

@@ -34,7 +34,7 @@ TEST_SUITE("idle slots") {
         fixture worker({.weights = {1, 1}});
         worker.answer_polls({0, 0}).tasks.on_disconnected(worker.now);
         CHECK(worker.after(1min).actions.empty());
-        worker.tasks.on_connected(false, worker.now);
+        worker.tasks.on_connected({}, worker.now);
         CHECK(worker.read().all<action::poll>().size() == 2);
     }
 

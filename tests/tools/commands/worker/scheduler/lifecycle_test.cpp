@@ -87,7 +87,7 @@ TEST_SUITE("lifecycle") {
         }
         SUBCASE("it belongs to an earlier outage") {
             worker.tasks.on_disconnected(worker.now);
-            worker.end(task).tasks.on_connected(false, worker.now);
+            worker.end(task).tasks.on_connected({}, worker.now);
             worker.tasks.on_disconnected(worker.now);
         }
         worker.signal();

@@ -14,7 +14,7 @@ struct backlog {
           started(work.size()) {
         for (std::size_t queue = 0; queue < work.size(); ++queue)
             tasks.open_queue(queue, {}, now);
-        tasks.on_connected(true, now);
+        tasks.on_connected({.is_extendable = true}, now);
         while (count < 3'500) {
             while (const auto next = tasks.next_action())
                 std::visit([this](const auto& request) { this->execute(request); }, *next);

@@ -21,7 +21,7 @@ struct fixture {
         traits.resize(options.queue_count());
         for (std::size_t queue = 0; queue < traits.size(); ++queue)
             tasks.open_queue(queue, traits[queue], now);
-        tasks.on_connected(false, now);
+        tasks.on_connected({}, now);
         read();
     }
 

@@ -113,7 +113,7 @@ TEST_SUITE("scheduler") {
         const auto task = worker.answer_polls({1, 0}).answer_fetch("a", 0);
         worker.tasks.on_disconnected(worker.now);
         worker.end(task).now += 1s;
-        worker.tasks.on_connected(false, worker.now);
+        worker.tasks.on_connected({}, worker.now);
         worker.read().answer_polls({0, 1}).answer_fetch("a", 0, true);
         CHECK(worker.has_no<action::settle>());
         CHECK(worker.all<action::run>().size() == 1);
@@ -158,13 +158,38 @@ TEST_SUITE("scheduler") {
     TEST_CASE(
         "needs a lease on a broker without a timeout only for a task that basic.get brought") {
         fixture plain;
-        plain.tasks.on_connected(true, plain.now);
+        plain.tasks.on_connected({.is_extendable = true}, plain.now);
         plain.deliver("a");
         CHECK(plain.after(1h).has_no<action::lease>());
         fixture several({.weights = {1, 1}});
-        several.tasks.on_connected(true, several.now);
+        several.tasks.on_connected({.is_extendable = true}, several.now);
         several.answer_polls({1, 0}).answer_fetch("a", 0);
         CHECK(several.after(24min).emits(event_kind::leased));
+    }
+
+    TEST_CASE("needs a lease for a classic queue unless the broker exempts such queues") {
+        for (const bool has_timeout : {true, false}) {
+            fixture worker;
+            worker.tasks.on_connected({.is_extendable = true, .applies_to_classic = has_timeout},
+                                      worker.now);
+            worker.deliver({0, 0},
+                           {.id = "a", .identity = {.id = "a"}, .is_from_classic_queue = true});
+            CHECK(worker.after(24min).emits(event_kind::leased) == has_timeout);
+        }
+    }
+
+    TEST_CASE("waits ten seconds for a missing command, anew for each task") {
+        fixture worker;
+        const auto first = worker.deliver("a");
+        worker.end(first, run_status::await_command).after(1s).one<action::run>();
+        worker.end(first).after(1min);
+        const auto second = worker.deliver("b");
+        for (const auto pause : {1s, 2s, 4s, 3s}) {
+            CHECK(worker.end(second, run_status::await_command).one<task_event>().time == pause);
+            worker.after(pause).one<action::run>();
+        }
+        CHECK(worker.end(second, run_status::await_command).emits(event_kind::command_unusable));
+        CHECK(worker.tasks.is_draining());
     }
 
     TEST_CASE("gives back a task that waits for too long for a slot") {

@@ -37,14 +37,14 @@ TEST_SUITE("--strict") {
         worker.tasks.on_polled(0, std::nullopt, worker.now);
         worker.tasks.on_polled(1, queue_counts{9}, worker.now);
         CHECK(worker.read().actions.empty());
-        worker.tasks.on_connected(false, worker.now);
+        worker.tasks.on_connected({}, worker.now);
         CHECK(worker.read().has_no<action::fetch>());
         CHECK(worker.answer_polls({1, 9}).one<action::fetch>().queue == 0);
     }
 
     TEST_CASE("polls the higher queue again after a fetch whose answer has no count") {
         fixture worker(with_strict_order(2), {{.is_quorum = true}, {}});
-        worker.tasks.on_connected(true, worker.now);
+        worker.tasks.on_connected({.is_extendable = true}, worker.now);
         const auto fetch = worker.answer_polls({1, 9}).one<action::fetch>();
         REQUIRE(fetch.uses_consumer);
         worker.deliver(origin{.queue = 0}, task_facts{});
@@ -55,7 +55,7 @@ TEST_SUITE("--strict") {
 
     TEST_CASE("does not take the poll of a lower queue for a fresh count of the higher one") {
         fixture worker(with_strict_order(2), {{}, {.is_quorum = true}});
-        worker.tasks.on_connected(true, worker.now);
+        worker.tasks.on_connected({.is_extendable = true}, worker.now);
         const auto fetch = worker.answer_polls({0, 1}).one<action::fetch>();
         worker.now += 2ms;
         worker.deliver(origin{.queue = 1}, task_facts{});
