@@ -32,20 +32,20 @@ taskwire_add_folder(common/task_format
 taskwire_add_folder(common/io
     SOURCES descriptor.cpp end_signals.cpp output.cpp
     USES taskwire::client taskwire_fmt)
-taskwire_add_folder(common/process
-    SOURCES answer_scanner.cpp body_file.cpp child.cpp child_ending.cpp command.cpp descendants.cpp
-        environment.cpp error_line.cpp file_limit.cpp guard.cpp input_file.cpp input_pipe.cpp
-        interpreter.cpp job_control.cpp launch.cpp line_merger.cpp output_pipe.cpp session.cpp
-        session_probe.cpp spawn.cpp temporary_folder.cpp unheard_output.cpp
-    USES taskwire_tools_io)
-taskwire_add_folder(common/health
-    SOURCES address.cpp server.cpp service_manager.cpp
-    USES taskwire_tools_io taskwire_tools_units)
 taskwire_add_folder(common/console
     SOURCES duration_histogram.cpp full_screen.cpp journal.cpp log_histogram.cpp password_mask.cpp
         progress.cpp rate_meter.cpp redrawn_line.cpp repeat_filter.cpp reporter.cpp
         status_ticker.cpp stderr_buffer.cpp summary.cpp terminal.cpp text_table.cpp
     USES taskwire_tools_encoding taskwire_tools_io taskwire_tools_units)
+taskwire_add_folder(common/process
+    SOURCES answer_scanner.cpp body_file.cpp child.cpp child_ending.cpp command.cpp descendants.cpp
+        environment.cpp error_line.cpp file_limit.cpp guard.cpp input_file.cpp input_pipe.cpp
+        interpreter.cpp job_control.cpp launch.cpp line_merger.cpp output_pipe.cpp session.cpp
+        session_probe.cpp spawn.cpp temporary_folder.cpp unheard_output.cpp
+    USES taskwire_tools_console)
+taskwire_add_folder(common/health
+    SOURCES address.cpp server.cpp service_manager.cpp
+    USES taskwire_tools_io taskwire_tools_units)
 taskwire_add_folder(common/cli
     SOURCES command_line.cpp config_file.cpp console.cpp foreign_options.cpp help.cpp hide_urls.cpp
         log_record.cpp mistakes.cpp nearest_name.cpp option.cpp option_sources.cpp option_value.cpp

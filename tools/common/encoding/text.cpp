@@ -6,6 +6,24 @@
 
 namespace taskwire::tools {
 
+namespace {
+
+/// Removes colours, cursor movements and the choice of a character set, which `tput sgr0` prints.
+/// Source: ECMA-48, 5.4; ECMA-35, 14.3.
+std::string without_control_sequences(std::string_view text) {
+    std::string result;
+    for (std::size_t position = 0; position < text.size(); ++position)
+        if (text.substr(position).starts_with("\x1b["))
+            position = std::min(text.find_first_not_of("0123456789:;?", position + 2), text.size());
+        else if (text.substr(position).starts_with("\x1b("))
+            position += 2;
+        else
+            result += text[position];
+    return result;
+}
+
+} // namespace
+
 bool has_utf16_mark(std::string_view text) {
     return text.starts_with("\xff\xfe") || text.starts_with("\xfe\xff");
 }
@@ -47,6 +65,12 @@ std::string_view shortened(std::string_view text, std::size_t size_max) {
     for (std::size_t end = 0; end <= size_max; end += first_character(text.substr(end)).size())
         size = end;
     return text.substr(0, size);
+}
+
+std::string last_line(std::string_view output) {
+    std::string text = without_control_sequences(output);
+    text.erase(text.find_last_not_of(" \t\r\n") + 1);
+    return text.substr(text.find_last_of("\r\n") + 1);
 }
 
 } // namespace taskwire::tools

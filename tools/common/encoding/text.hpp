@@ -1,5 +1,6 @@
 #pragma once
 
+#include <string>
 #include <string_view>
 
 namespace taskwire::tools {
@@ -20,5 +21,9 @@ std::string_view trimmed(std::string_view text);
 
 /// Returns at most the first `size_max` bytes, without splitting a character.
 std::string_view shortened(std::string_view text, std::size_t size_max);
+
+/// The last line of a program's output that is not blank, as a terminal shows it: without colours,
+/// and from the last carriage return on, by which a progress bar redraws itself.
+std::string last_line(std::string_view output);
 
 } // namespace taskwire::tools

@@ -1,6 +1,7 @@
 #include <common/process/error_line.hpp>
 
-#include <common/process/output_tail.hpp>
+#include <common/console/password_mask.hpp>
+#include <common/encoding/text.hpp>
 
 #include <fnmatch.h>
 
@@ -55,7 +56,7 @@ std::string error_line(std::string_view text) {
         std::vector<std::string> lines;
         std::istringstream stream{std::string(text)};
         for (std::string line; std::getline(stream, line);)
-            lines.push_back(line);
+            lines.push_back(last_line(line));
         return lines;
     };
     std::string reason;
@@ -66,7 +67,7 @@ std::string error_line(std::string_view text) {
             for (const std::string& line : split_lines())
                 if (fits_glob(line, runtime.error))
                     reason = line;
-    return reason.empty() ? last : reason;
+    return mask_passwords(reason.empty() ? last : reason);
 }
 
 } // namespace taskwire::tools

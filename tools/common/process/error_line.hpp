@@ -5,9 +5,9 @@
 
 namespace taskwire::tools {
 
-/// The line of a command's stderr that says why it has failed: the last one that is not empty.
-/// Node.js, PHP, Ruby and Go print a fixed trailer after an uncaught error. If stderr ends with
-/// such a trailer, this is the first line of that error instead.
+/// The line of a command's stderr that says why it has failed: its last_line(), with passwords
+/// masked. Node.js, PHP, Ruby and Go print a fixed trailer after an uncaught error. If stderr ends
+/// with such a trailer, this is the first line of that error instead.
 std::string error_line(std::string_view text);
 
 } // namespace taskwire::tools

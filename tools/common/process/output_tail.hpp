@@ -1,10 +1,11 @@
 #pragma once
 
+#include <common/console/password_mask.hpp>
+
 #include <algorithm>
 #include <cstddef>
 #include <string>
 #include <string_view>
-#include <utility>
 
 namespace taskwire::tools {
 
@@ -16,28 +17,24 @@ class output_tail {
     void feed(std::string_view chunk) {
         bytes_.append(chunk);
         // Cuts off the front only when twice as much has gathered, so that the cost is linear.
-        if (bytes_.size() > 2 * size_max)
-            bytes_.erase(0, bytes_.size() - size_max);
+        if (bytes_.size() > 2 * kept_size)
+            bytes_.erase(0, bytes_.size() - kept_size);
     }
 
     std::string_view view() const { return bytes_; }
+    /// Passwords are masked, because the text is stored in tasks and replies.
     std::string take() {
-        bytes_.erase(0, bytes_.size() - std::min(bytes_.size(), size_max));
-        return std::exchange(bytes_, {});
+        std::string text = mask_passwords(bytes_);
+        bytes_.clear();
+        text.erase(0, text.size() - std::min(text.size(), size_max));
+        return text;
     }
 
   private:
+    /// A password is recognized by the text before it, so more is kept than is returned.
+    static constexpr std::size_t kept_size = 2 * size_max;
+
     std::string bytes_;
 };
-
-/// The last line that is not empty, without its newline.
-inline std::string last_line(std::string_view text) {
-    const std::size_t last = text.find_last_not_of("\r\n");
-    if (last == std::string_view::npos)
-        return {};
-    text = text.substr(0, last + 1);
-    const std::size_t before = text.find_last_of('\n');
-    return std::string(text.substr(before == std::string_view::npos ? 0 : before + 1));
-}
 
 } // namespace taskwire::tools

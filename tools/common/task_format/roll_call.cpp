@@ -49,17 +49,6 @@ std::string bounded_text(const nlohmann::json& value) {
                              : "";
 }
 
-/// Removes colours and cursor movements. Source: ECMA-48, 5.4.
-std::string without_control_sequences(std::string_view text) {
-    std::string result;
-    for (std::size_t position = 0; position < text.size(); ++position)
-        if (text.substr(position).starts_with("\x1b["))
-            position = std::min(text.find_first_not_of("0123456789:;?", position + 2), text.size());
-        else
-            result += text[position] == '\t' ? ' ' : text[position];
-    return result;
-}
-
 nlohmann::ordered_json progress_to_json(const cancel_progress& progress) {
     nlohmann::ordered_json found = nlohmann::ordered_json::array();
     for (const found_task& each : progress.found)
@@ -120,10 +109,9 @@ std::string reply_queue_key(std::string_view reply_queue) {
 
 std::string progress_line_of(std::string_view output) {
     constexpr std::size_t line_size_max = 200;
-    const std::string plain = without_control_sequences(output);
-    const std::string_view lines = trimmed(plain);
-    return printable(
-        shortened(trimmed(lines.substr(lines.find_last_of("\r\n") + 1)), line_size_max));
+    std::string line = last_line(output);
+    std::ranges::replace(line, '\t', ' ');
+    return printable(shortened(trimmed(line), line_size_max));
 }
 
 std::string make_cancel_question(const cancel_request& request) {

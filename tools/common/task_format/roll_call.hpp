@@ -120,8 +120,7 @@ struct worker_report {
     std::optional<cancel_progress> cancel = {};
 };
 
-/// Returns the last non-blank line of `output`, shortened and made printable. A carriage return
-/// also ends a line, because progress bars redraw themselves with it.
+/// Returns the last_line() of `output`, shortened and made printable.
 std::string progress_line_of(std::string_view output);
 
 nlohmann::ordered_json to_json(const worker_report& report);

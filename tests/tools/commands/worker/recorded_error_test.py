@@ -54,6 +54,20 @@ class RecordedError(AdminCase):
         subprocess.run(["go", "build", path], cwd=path.parent, check=True)
         self.assertEqual(self.error_of(path.with_suffix("")), "panic: full")
 
+    def test_it_is_what_a_terminal_shows(self):
+        self.assertEqual(self.error_in("sh", r"printf '1%%\r2%%\r\033[31mfull\033[0m\n' >&2; exit 1"), "full")
+
+    def test_passwords_are_masked(self):
+        replies = self.channel.queue_declare("", exclusive=True).method.queue
+        report = 'echo "cannot reach $AMQP_URL" >&2'
+        for command in (["--shell", report + "; exit 1"],
+                        ["--stay-open", "--shell", f'read -r t _; {report}; echo "task-done $t 1 no $AMQP_URL"; cat']):
+            self.publish("", reply_to=replies)
+            self.work("--once", "--retry", "none", "--reply", "--pass-url", self.queue, *command, expect=1)
+            headers = self.take(self.failed)[1].headers | self.take(replies)[1].headers
+            for name in ("task-error", "task-history", "task-stderr", "taskwire-error", "reply-stderr"):
+                self.assertIn("//guest:***@", headers[name])
+
     def test_otherwise_it_is_the_last_line(self):
         self.assertEqual(self.error_in("python3", 'raise OSError("full")'), "OSError: full")
         self.assertEqual(self.error_in("perl", r'die "full\n"'), "full")

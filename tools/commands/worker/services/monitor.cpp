@@ -2,6 +2,7 @@
 
 #include <commands/worker/report/event_json.hpp>
 #include <commands/worker/report/stderr_log.hpp>
+#include <common/console/password_mask.hpp>
 #include <common/console/progress.hpp>
 #include <common/io/host_name.hpp>
 #include <common/units/duration.hpp>
@@ -289,8 +290,8 @@ worker_report monitor::report_on(std::size_t queue) const {
             continue;
         result.oldest_tasks.push_back({each.facts.id, *age});
         if (const auto slot = each.slot(); slot && options_.shares_stderr)
-            result.oldest_tasks.back().stderr_line =
-                progress_line_of(recent_stderr(context_.intake.task_runner(), *slot));
+            result.oldest_tasks.back().stderr_line = progress_line_of(
+                mask_passwords(recent_stderr(context_.intake.task_runner(), *slot)));
     }
     std::ranges::sort(result.oldest_tasks, std::greater{}, &worker_report::running_task::age);
     result.oldest_tasks.resize(std::min(result.oldest_tasks.size(), worker_report::task_count_max));
