@@ -112,7 +112,7 @@ write_work_script() {
     cat >"$temp/work.sh" <<'END'
 #!/bin/sh
 # usage: work.sh WORKER LEDGER
-read -r _ number dots || true # a body has no newline at its end
+read -r _ number dots
 echo "start $1 $number $TASK_ID $TASK_REDELIVERED" >>"$2"
 sleep "$((${#dots} / 10)).$((${#dots} % 10))"
 echo "done $1 $number $TASK_ID $TASK_REDELIVERED" >>"$2"

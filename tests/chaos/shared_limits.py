@@ -69,8 +69,9 @@ class Group:
 
 
 def job_groups(stack, urls):
+    """The commands outlast an outage, so their permits must be reclaimed."""
     cases = [(limit, run_s) for limit in (1, 2, 10) for run_s in (0.2, 8)] if LONG else [(1, 8), (2, 0.2)]
-    return [Group(stack, urls, "--shared-jobs", *each) for each in cases]
+    return [Group(stack, urls, "--shared-jobs", *each, options=("--on-lost", "keep")) for each in cases]
 
 
 def measure_jobs(groups, phase, seconds, kills=False):
@@ -154,7 +155,7 @@ def cluster(stack, node):
     others = stack.enter_context(own_cluster(2, peer=node))
     urls = [each.url for each in (node, *others)]
     groups = job_groups(stack, urls)
-    outlasting = Group(stack, urls, "--shared-jobs", 1, 3600)
+    outlasting = Group(stack, urls, "--shared-jobs", 1, 3600, options=("--on-lost", "keep"))
     begin = time.time()
     node.do("kill")
     await_recovery(groups, "dead node")

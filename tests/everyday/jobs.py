@@ -237,7 +237,7 @@ async def handler_results(trial, numbers):
 
 @job()
 async def large_results(trial, files):
-    worker = await trial.worker(files, "--reply", "-j", 2, command=["cat"])
+    worker = await trial.worker(files, "--reply", "-j", 2, command=["head", "-c", "400000"])
     bodies = [letter * 400_000 for letter in "abc"]
     trial.expect("results", await trial.run("producer", "--wait", "--keep-order", files, lines=bodies),
                  ["".join(bodies)])

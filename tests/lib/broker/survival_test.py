@@ -82,7 +82,7 @@ class Survival(unittest.TestCase):
             [*WORKER, "--url", self.url, "--exit-when-empty", "overrun", "--", "sh", "-c",
              '[ "$TASK_REDELIVERED" = 1 ] || sleep 600; cat'], text=True, timeout=60,
             capture_output=True)
-        self.assertEqual(done.stdout, "task", done.stderr)
+        self.assertEqual(done.stdout, "task\n", done.stderr)
         self.assertIn("1 ok, 0 failed, 1 returned", done.stderr)
         self.assertEqual(done.returncode, 0)
 

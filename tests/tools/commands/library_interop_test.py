@@ -43,8 +43,8 @@ class Library(AdminCase):
         queues = (self.rung(600_000), self.queue)
         from_library = [self.take_comparable(each) for each in queues]
         self.taskwire("topology", self.queue, "--retry", "1s,10s,1m,10m")
-        self.produce("--delay", "10m", "hi")
-        self.launch(*self.program("producer", "--wait", "--wait-timeout", "1m", self.queue, "hi"))
+        self.produce("--whole", "--delay", "10m", "hi")
+        self.launch(*self.program("producer", "--whole", "--wait", "--wait-timeout", "1m", self.queue, "hi"))
         self.assertEqual(from_library, [self.take_comparable(each) for each in queues])
 
     def test_a_call_gets_the_result_of_the_last_attempt(self):

@@ -101,7 +101,7 @@ class Faults(ResultCase):
         producer.stdin.write(b"a\nb\n")
         self.hear(producer, "(line 2): not confirmed within")
         self.work("--reply", "--once", self.queue, "cat")
-        self.assertEqual(producer.stdout.read(1), b"a")
+        self.assertEqual(producer.stdout.readline(), b"a\n")
         self.assertIn("1 task had no confirm in time", self.finish(producer, 75)[1])
         self.assertEqual((self.home / "left").read_text(), "b\n")
 
@@ -243,7 +243,7 @@ class SmallBroker(ResultCase, OwnBrokerCase):
         producer.send_signal(signal.SIGCONT)
         self.start("--reply", self.queue, "cat")
         until(lambda: producer.poll() is not None, "the results")
-        self.assertEqual(self.finish(producer, 0)[0], b"ab")
+        self.assertEqual(self.finish(producer, 0)[0], b"a\nb\n")
 
 
 if __name__ == "__main__":

@@ -67,7 +67,7 @@ class Interop(unittest.TestCase):
         self.assertEqual(uuid.UUID(properties.message_id).version, 7)
         self.assertTrue(before <= properties.timestamp <= time.time() + 1)
         own = {k: v for k, v in properties.headers.items() if k != "taskwire-sequence"}
-        self.assertEqual(own, {"colour": "blue", "n": "ä"})
+        self.assertEqual(own, {"colour": "blue", "n": "ä", "taskwire-line": True})
         self.assertIsNone(properties.content_encoding)
         self.assertIsNone(properties.user_id)
 

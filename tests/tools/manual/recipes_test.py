@@ -163,7 +163,7 @@ class Recipes(PageCase):
         self.shell('taskwire producer --create reports sales; echo "$AMQP_URL" >.amqp-url; cp /bin/cat report')
         del self.env["AMQP_URL"]
         line = blocks("crontab")[0].splitlines()[-1]
-        self.assertEqual(self.shell(line.split(maxsplit=5)[5] + " 2>&1"), "sales")
+        self.assertEqual(self.shell(line.split(maxsplit=5)[5] + " 2>&1"), "sales\n")
 
     def test_the_commands_of_the_unit(self):
         unit = (SOURCE / "tools/packaging/taskwire-worker@.service").read_text()
@@ -172,7 +172,7 @@ class Recipes(PageCase):
         self.shell('taskwire producer --create mails hi; echo "$AMQP_URL" >url; echo "once = true" >mails.conf')
         del self.env["AMQP_URL"]
         self.assertEqual(self.shell(line + " || echo refused"), "refused\n")
-        self.assertEqual(self.shell('echo "shell = tr a-z A-Z" >>mails.conf; ' + line), "HI")
+        self.assertEqual(self.shell('echo "shell = tr a-z A-Z" >>mails.conf; ' + line), "HI\n")
 
 
 if __name__ == "__main__":

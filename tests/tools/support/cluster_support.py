@@ -68,4 +68,4 @@ class HomeCase(OwnBrokerCase):
         self.home.do("resume")
         self.finish(producer, expect=0)
         out, _ = self.finish(process, expect=0)
-        self.assertEqual(out, b"task")
+        self.assertEqual(out, b"task\n")

@@ -216,6 +216,12 @@ void check_target(const command_line& line, const raw_options& raw, producer_opt
                                       option_of(out.reading)));
 }
 
+/// Operands, rows and records count as lines, unless an option asks for exact bytes.
+bool has_line_bodies(const producer_options& options) {
+    return options.input != input_kind::files && options.reading.format != input_format::jsonl &&
+           options.reading.records.cut == framing::lines;
+}
+
 /// A delayed task waits in queues that lead back to QUEUE.
 void check_delay(producer_options& out) {
     if (!out.delay && !out.begin_at)
@@ -278,6 +284,7 @@ std::optional<std::string> parse_producer_options(const std::vector<std::string>
     complete_input(line, raw.input, out.reading);
     check_properties(raw, out);
     check_target(line, raw, out);
+    out.properties.is_line = has_line_bodies(out);
     check_delay(out);
     check_delivery(raw, out);
     check_waiting(line, out);

@@ -232,6 +232,7 @@ asio::awaitable<std::optional<advice>> turn::publish(turn_plan& plan,
             const entry& source = *plan.entries[run.entry_index].source;
             task_properties common;
             common.ttl = ttl;
+            common.is_line = !source.body.empty();
             common.headers.emplace_back(scheduled_at_header, format_utc(run.time));
             property_builder properties(common);
             const std::string id = source.task_id(run.time);

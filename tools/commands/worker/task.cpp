@@ -60,7 +60,7 @@ task_info describe_task(const delivery& from, const std::string& id) {
     task.delivery_mode = properties.delivery_mode;
     task.timestamp_s = properties.timestamp;
     for (const auto& [name, value] : properties.headers.value_or(table_view{}))
-        if (name != sequence_header && name != call_timeout_header)
+        if (name != sequence_header && name != call_timeout_header && name != line_header)
             task.headers.emplace_back(std::string(name), to_json(value));
     return task;
 }

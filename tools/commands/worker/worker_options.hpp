@@ -91,6 +91,7 @@ struct worker_options {
     std::optional<std::chrono::milliseconds> time_max;
     std::optional<std::chrono::milliseconds> drain_timeout;
     bool final_newline = false; // the command gets one where the body has none
+    bool keeps_exact_body = false; // --no-final-newline
     bool has_no_stdin = false;  // the command reads /dev/null
 
     bool is_strict = false;

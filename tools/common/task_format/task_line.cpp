@@ -89,6 +89,18 @@ void append_task_members(std::string& out, const spec::basic::properties& proper
         append_headers(out, headers);
 }
 
+/// Appends the members of a delivered task, and closes the object.
+void append_delivery(std::string& out, const delivery& task, const table& headers) {
+    const spec::basic::properties properties = task.properties();
+    append_task_members(out, properties, headers, task.body());
+    start_member(out, "delivery") += '{';
+    append_value(start_member(out, "exchange"), task.exchange());
+    append_value(start_member(out, "routing_key"), task.routing_key());
+    append_json(start_member(out, "redelivered"), task.redelivered());
+    append_originals(out, properties, headers);
+    out += "}}";
+}
+
 } // namespace
 
 void append_originals_member(std::string& out, const spec::basic::properties& properties) {
@@ -107,20 +119,15 @@ void append_body_member(std::string& out, std::string_view body) {
     append_base64_value(out += R"("body_base64":)", body);
 }
 
-void append_task_line(std::string& out, const delivery& task,
-                      std::initializer_list<std::pair<std::string_view, std::string_view>> extras) {
-    const spec::basic::properties properties = task.properties();
-    const table headers = shown_headers(properties);
-    out += '{';
-    for (const auto& [name, value] : extras)
-        append_value(start_member(out, name), value);
-    append_task_members(out += extras.size() > 0 ? "," : "", properties, headers, task.body());
-    start_member(out, "delivery") += '{';
-    append_value(start_member(out, "exchange"), task.exchange());
-    append_value(start_member(out, "routing_key"), task.routing_key());
-    append_json(start_member(out, "redelivered"), task.redelivered());
-    append_originals(out, properties, headers);
-    out += "}}";
+void append_task_line(std::string& out, const delivery& task) {
+    append_delivery(out += '{', task, shown_headers(task.properties()));
+}
+
+void append_request_line(std::string& out, const delivery& task, std::string_view ticket,
+                         std::string_view queue) {
+    append_value(start_member(out += '{', "ticket"), ticket);
+    append_value(start_member(out, "queue"), queue);
+    append_delivery(out += ',', task, shown_headers(task.properties()).erase(line_header));
 }
 
 void append_task_line(std::string& out, const spec::basic::properties& properties,

@@ -2,10 +2,8 @@
 
 #include <taskwire/message.hpp>
 
-#include <initializer_list>
 #include <string>
 #include <string_view>
-#include <utility>
 
 /// A task as JSON, which `taskwire producer --jsonl` reads; docs/json-lines.md has the fields.
 namespace taskwire::tools {
@@ -16,14 +14,16 @@ inline constexpr std::string_view original_suffix = "_base64";
 
 /// Appends one object, without a newline and without control characters. The body stays byte for
 /// byte; in properties and headers what is not UTF-8 becomes U+FFFD, and "delivery" has the
-/// originals. `extras` are further members, which come first.
-void append_task_line(
-    std::string& out, const delivery& task,
-    std::initializer_list<std::pair<std::string_view, std::string_view>> extras = {});
+/// originals.
+void append_task_line(std::string& out, const delivery& task);
 
 /// The same for a task that has not been published.
 void append_task_line(std::string& out, const spec::basic::properties& properties,
                       std::string_view body);
+
+/// The same for a long-lived handler: it starts with "ticket" and "queue", and omits line_header.
+void append_request_line(std::string& out, const delivery& task, std::string_view ticket,
+                         std::string_view queue);
 
 /// Appends `,"delivery":{…}` with only those originals; nothing if none is needed.
 void append_originals_member(std::string& out, const spec::basic::properties& properties);

@@ -43,6 +43,11 @@ std::optional<field_value> header_of(const delivery& task, std::string_view name
     return task.headers().find(name);
 }
 
+bool has_flag(const delivery& task, std::string_view name) {
+    const auto flag = header_of(task, name);
+    return flag && flag->as_bool().value_or(false);
+}
+
 /// Returns the crashes that the task's queue has counted, or nothing if the queue does not count
 /// deliveries. On a first delivery, any counts come from another queue and were copied by whoever
 /// moved the message, so they are ignored.
@@ -115,8 +120,11 @@ crash_marks crash_marks_of(const delivery& task) {
 }
 
 bool is_redelivered(const delivery& task) {
-    const auto flag = header_of(task, redelivered_header);
-    return task.redelivered() || (flag && flag->as_bool().value_or(false));
+    return task.redelivered() || has_flag(task, redelivered_header);
+}
+
+bool is_line(const delivery& task) {
+    return has_flag(task, line_header);
 }
 
 std::string_view lease_of(const delivery& task) {

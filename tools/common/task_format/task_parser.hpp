@@ -26,6 +26,9 @@ crash_marks crash_marks_of(const delivery& task);
 /// True if the task may have been started before, even if the broker sees its copy as new.
 bool is_redelivered(const delivery& task);
 
+/// True if the sender has marked the body as a line; see line_header.
+bool is_line(const delivery& task);
+
 /// The lease queue that the task has returned from, or that its copy waits in; "" if none.
 std::string_view lease_of(const delivery& task);
 /// The `task-lease-turn` of a task's copy in a lease queue, which grows with each renewal.

@@ -17,6 +17,8 @@ inline constexpr std::string_view sequence_header = "taskwire-sequence";
 /// not agree. It lacks the prefix, which would make a worker parse the task's state.
 /// *Units*: milliseconds.
 inline constexpr std::string_view call_timeout_header = "taskwire-call-timeout";
+/// True if the body is a line without its newline, which a worker restores on a command's stdin.
+inline constexpr std::string_view line_header = "taskwire-line";
 inline constexpr std::string_view filename_header = "filename";
 /// RabbitMQ reads additional routing keys from these two.
 inline constexpr std::string_view cc_header = "CC";

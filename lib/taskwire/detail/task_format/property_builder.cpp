@@ -33,6 +33,8 @@ property_builder::property_builder(const task_properties& common) : common_(comm
     append_list(headers_, bcc_header, common_.bcc);
     if (common_.call_timeout)
         headers_.append(call_timeout_header, std::int64_t{common_.call_timeout->count()});
+    if (common_.is_line)
+        headers_.append(line_header, true);
     if (common_.ttl)
         expiration_ = std::to_string(common_.ttl->count());
     result_.delivery_mode = common_.transient ? delivery_mode_transient : delivery_mode_persistent;

@@ -28,6 +28,7 @@ struct task_properties {
     std::optional<std::chrono::milliseconds> ttl;
     bool transient = false;
     std::optional<std::chrono::milliseconds> call_timeout = {}; // see call_timeout_header
+    bool is_line = false;                                       // see line_header
 };
 
 /// Builds each task's AMQP properties from the common ones.

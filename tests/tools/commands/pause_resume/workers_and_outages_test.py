@@ -26,7 +26,7 @@ class Pause(AdminCase):
         answer = self.status(*WITHIN)["workers"][0]
         self.assertEqual((answer["done"], answer["not_ready"]), (1, f"queue '{self.queue}' is paused"))
         self.taskwire("resume", self.queue)
-        self.assertEqual(worker.stdout.read(3), b"abc")
+        self.assertEqual(worker.stdout.read(6), b"a\nb\nc\n")
 
     def test_a_pause_charges_no_task_of_a_worker_at_full_speed(self):
         self.taskwire("producer", "--create", self.queue, input="task\n" * 20_000)

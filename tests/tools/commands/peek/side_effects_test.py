@@ -18,7 +18,7 @@ class Peek(AdminCase):
         self.produce(*"abcde")
         for _ in range(100):
             self.assertEqual(self.peek(), "abcde")
-        self.assertEqual(self.work("--exit-when-empty", "--max-crashes", "1", self.queue, "cat")[0], b"abcde")
+        self.assertEqual(self.work("--exit-when-empty", "--max-crashes", "1", self.queue, "cat")[0], b"a\nb\nc\nd\ne\n")
 
     def test_on_a_busy_queue_it_touches_only_the_tasks_that_it_shows(self):
         self.produce("held", *"abcd")
@@ -43,7 +43,7 @@ class Peek(AdminCase):
     def test_it_costs_no_crash_on_a_classic_queue(self):
         self.produce("--queue-type", "classic", *"ab")
         self.assertEqual(self.peek(), "ab")
-        self.assertEqual(self.work("--exit-when-empty", "--max-crashes", "1", self.queue, "cat")[0], b"ab")
+        self.assertEqual(self.work("--exit-when-empty", "--max-crashes", "1", self.queue, "cat")[0], b"a\nb\n")
 
     def test_messages_of_another_application_are_not_rewritten(self):
         self.channel.confirm_delivery()

@@ -90,7 +90,7 @@ class DryRun(unittest.TestCase):
         self.assertEqual(dry_run(b"", "q", "a", "b")[0], b"a\nb\n")
         self.assertEqual(dry_run(b"a\nb\0c", "-0")[0], b"a\nb\0c\0")
         task, = objects(b"a\n", "--print", "json", "--id", "line", "-H", "k=v")
-        self.assertEqual((task["body"], task["id"], task["headers"]), ("a", "1", {"k": "v"}))
+        self.assertEqual((task["body"], task["id"], task["headers"]), ("a", "1", {"k": "v", "taskwire-line": True}))
 
     def test_it_stops_where_a_real_run_would(self):
         options = ["--max-size", "1", "--stop-on-error", "q"]

@@ -40,7 +40,7 @@ class Lost(QuorumCase):
         self.hear(producer, "without a result: task 1 (line 1)")
         gate.let_go(2)
         producer.stdin.write(b"next\n")
-        self.assertEqual(self.finish(producer, 75)[0], b"next")
+        self.assertEqual(self.finish(producer, 75)[0], b"next\n")
 
     def test_a_worker_without_reply_ends_the_wait_within_three_connections(self):
         self.broker = self.add_user('<<"max-connections">> => 3', ".*")
@@ -59,7 +59,7 @@ class NotLost(QuorumCase):
         producer, _ = self.start_producer("a")
         self.hear(producer, STILL_PENDING)
         gate.let_go()
-        self.assertEqual(self.finish(producer, 0)[0], b"a")
+        self.assertEqual(self.finish(producer, 0)[0], b"a\n")
 
     def test_the_retry_of_a_worker_that_has_left_is_awaited(self):
         self.rungs_ms = (17 * 60_000,)

@@ -40,14 +40,14 @@ class Reboot(HomeCase):
         self.home.do(outage)
         try:
             self.gate.let_go(3)
-            self.assertEqual(self.finish(replicated, expect=0)[0], b"quorum")
+            self.assertEqual(self.finish(replicated, expect=0)[0], b"quorum\n")
             until(lambda: not self.exists(quorum_queue), "its deletion")  # the broker waits 5 s for the node
             self.connection.close()  # the test's connection would miss its heartbeats
             self.hear(worker, "is unavailable; its tasks keep their slots")
             self.assertIn("the broker refused the reply", self.finish(blocked, expect=1)[1])
         finally:
             self.home.do("resume")
-        self.assertEqual(self.finish(patient, expect=0)[0], b"default")
+        self.assertEqual(self.finish(patient, expect=0)[0], b"default\n")
         _, err = self.finish(abandoned, expect=75)
         self.assertRegex(err, "the failed queue has grown .*the node of the reply queue was down")
         self.assertNotIn("expired", err)

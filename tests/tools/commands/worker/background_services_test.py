@@ -148,7 +148,7 @@ class Pause(ServicesCase):
         self.until_count(1)
         until(lambda: self.exists(self.queue + ".roll-call"), "the queue of the roll call")
         self.taskwire("resume", self.queue)
-        self.assertEqual(self.finish(worker, 0)[0], b"task")
+        self.assertEqual(self.finish(worker, 0)[0], b"task\n")
 
     def test_an_operator_with_one_connection_reaches_the_workers(self):
         self.produce()
@@ -237,7 +237,7 @@ class Endings(ServicesCase):
         first = self.start("--exit-when-empty", "--retry", "1s", self.queue, "--shell",
                            f'[ "$(cat)" = slow ] && {{ {gate.shell()}; }}')
         gate.await_begun()
-        self.assertEqual(self.work("--once", self.queue, "cat")[0], b"fails")
+        self.assertEqual(self.work("--once", self.queue, "cat")[0], b"fails\n")
         gate.let_go()
         self.assertNotIn("full or unavailable", self.finish(first, 0)[1])
 

@@ -154,7 +154,7 @@ class Delays(DelayCase):
         subprocess.run([*PRODUCER, "-q", "--url", self.broker, "--delay", "3s",
                         self.queue, "task"], check=True, timeout=60)
         out, _ = self.work("--exit-when-empty", self.queue, "cat")
-        self.assertEqual(out, b"task")
+        self.assertEqual(out, b"task\n")
 
     def test_a_long_wait_is_told_and_another_end_does_without(self):
         self.declare()

@@ -88,7 +88,7 @@ class Queues(SupplyCase):
     def test_a_higher_task_stays_in_its_queue_while_no_slot_is_free_and_comes_first(self):
         self.fill(self.other, ["low1", "low2"])
         worker = self.start("--strict", *self.both, "--max-tasks", "3", "--shell",
-                            f"cat; echo :$TASK_REDELIVERED; {self.gate.shell()}")
+                            f"echo $(cat):$TASK_REDELIVERED; {self.gate.shell()}")
         self.gate.await_begun()
         self.fill(self.queue, ["high"])
         self.assertEqual(self.count(), 1)

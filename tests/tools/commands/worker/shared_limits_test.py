@@ -221,6 +221,17 @@ class SharedLimits(AdminCase):
         self.assertIn([each.message_id for each in probes[:4]], (list("0246"), list("1357")))
         self.assertEqual({each.timestamp for each in probes}, {None})
 
+    def test_a_limit_of_one_ends_the_command_of_a_disconnected_worker(self):
+        gate, proxy = self.gate(), self.use_proxy()
+        self.tasks(1)
+        worker = self.start_gated(gate, "--exit-when-empty")
+        gate.await_begun()
+        proxy.reset_connections()
+        self.hear(worker, "terminating task")
+        gate.await_begun()
+        gate.let_go()
+        self.assertIn("1 ok", self.finish(worker, expect=0)[1])
+
     def test_a_redelivery_needs_no_permit(self):
         gate, proxy = self.gate(), self.use_proxy()
         self.tasks(1)
@@ -238,7 +249,7 @@ class SharedLimits(AdminCase):
         self.tasks(2)
         self.broker = self.add_user('<<"max-connections">> => 1', ".*")
         gate, proxy = self.gate(), self.use_proxy()
-        worker = self.start_gated(gate, "--shared-rate", "1/h", "--once")
+        worker = self.start_gated(gate, "--shared-rate", "1/h", "--on-lost", "keep", "--once")
         gate.await_begun()
         self.until_count(1, self.queue + ".shared-rate.starts")
         worker.send_signal(signal.SIGSTOP)

@@ -117,7 +117,7 @@ class Maintenance(BalancerCase):
 
 class Failover(BalancerCase):
     def test_the_new_connection_gets_the_new_results(self):
-        self.start("--reply", self.queue, "--shell", "cat; echo")
+        self.start("--reply", self.queue, "cat")
         balancer = self.use_proxy(Balancer)
         for queue_type in ("classic", "quorum"):
             with self.subTest(queue_type):
@@ -152,7 +152,7 @@ class SilentNode(BalancerCase):
         self.assertEqual(self.count(), 0)
 
     def test_the_producer_moves_on_together_with_its_replies(self):
-        self.start("--reply", self.queue, "--shell", "cat; echo")
+        self.start("--reply", self.queue, "cat")
         balancer = self.use_proxy(Balancer)
         balancer.is_cut_off = lambda number: True
         self.broker += "," + self.direct

@@ -55,7 +55,7 @@ class SecretCase(AdminCase):
     def launch_worker(self):
         """Each task fails once, so the worker needs its second connection to publish the retry."""
         self.worker = self.launch("worker", "--reply", "--retry", "100ms", self.queue, "--shell",
-                                  '[ "$TASK_ATTEMPT" -ge 2 ] && cat && echo')
+                                  '[ "$TASK_ATTEMPT" -ge 2 ] && cat')
         self.until_logged("working on")
 
     def check_worker(self):

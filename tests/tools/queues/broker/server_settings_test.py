@@ -44,7 +44,7 @@ class Hosting(AdminCase, OwnBrokerCase):
         self.addCleanup(self.rabbitmqctl, "eval", setting % "true")
         self.produce(*"abc")
         out, err = self.work("--exit-when-empty", self.queue, "--shell", "cat; sleep 0.5")
-        self.assertEqual((sorted(out.decode()), err.count("connection lost")), (list("abc"), 1), err)
+        self.assertEqual((sorted(out.decode().split()), err.count("connection lost")), (list("abc"), 1), err)
         self.assertIn("--no-roll-call", err)
 
 

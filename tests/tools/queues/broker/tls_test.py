@@ -51,7 +51,7 @@ class Tls(unittest.TestCase):
         out, _ = self.run_tool(*WORKER, "-u", url, *options, "--once", self.queue, "--", "sh", "-c",
                                'cat; echo "[$TASKWIRE_KEY_PASSPHRASE]"',
                                TASKWIRE_KEY_PASSPHRASE="let me in")
-        self.assertEqual(out, "a task[]\n")
+        self.assertEqual(out, "a task\n[]\n")
         said = self.produce(*options, url=url, expect=78, TASKWIRE_KEY_PASSPHRASE="s3cret")
         self.assertIn("wrong passphrase, or", said)
         self.assertIn("\n  check --cacert, --cert, --key and $TASKWIRE_KEY_PASSPHRASE\n", said)

@@ -12,7 +12,7 @@ command_help help_text() {
                      {"taskwire worker logs --shell 'gzip >$TASK_ID'", "use a shell command"},
                      {"taskwire worker resize convert {file} -resize 50% /srv/small/{id}.png",
                       "pass the body as a file"},
-                     {"taskwire worker --final-newline urls --shell 'read -r url && wget \"$url\"'",
+                     {"taskwire worker urls --shell 'read -r url && wget \"$url\"'",
                       "read the body as a line"},
                      {"taskwire worker --reply --fields thumbs convert {.path} small/{id}.png",
                       "use a field of a JSON body, and reply to producer --wait"},

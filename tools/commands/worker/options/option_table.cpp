@@ -75,7 +75,12 @@ option_group task_options(worker_options& out, raw_options& raw) {
          {"-I,--replace", takes::text_or_empty("STRING", out.body_placeholder),
           "Placeholder for the body in ARGs", "'' turns all placeholders off."},
          {"--final-newline", takes::nothing(out.final_newline),
-          "Append a newline if the body lacks one", "`while read` needs it."},
+          "End every body with a newline, on stdin and in {file}",
+          "By default, only a task that was published as a line gets one, and only on stdin. "
+          "`while read` needs it."},
+         {"--no-final-newline", takes::nothing(out.keeps_exact_body),
+          "Pass every body byte for byte",
+          "Use it if the command hashes, encodes or forwards stdin."},
          {"--no-stdin", takes::nothing(out.has_no_stdin),
           "Give the command /dev/null as stdin, as xargs does",
           "By default the body is on stdin even if it is also in ARGs, and a program such as "
@@ -152,8 +157,8 @@ option_group outage_options(worker_options& out) {
         {{"--on-lost", takes::either("WHAT", out.kills_on_lost, {{"kill", true}, {"keep", false}}),
           "What happens to running commands when the connection is lost",
           "keep lets them finish and acknowledges their tasks on redelivery, which requires a "
-          "message id. kill terminates them. This also applies when the permits of "
-          "--shared-jobs cannot be verified for 60s."},
+          "message id. kill terminates them, and is the default with --shared-jobs 1. This also "
+          "applies when the permits of --shared-jobs cannot be verified for 60s."},
          {"--on-cancel",
           takes::either("WHAT", out.when_cancelled,
                         {{"retry", on_cancel::consume_again}, {"stop", on_cancel::end}}),
@@ -257,6 +262,7 @@ command_table table_of(worker_options& out, raw_options& raw) {
                                    scheduling_options(out, raw.scheduling), retry_options(out, raw),
                                    outage_options(out), ending_options(out, raw),
                                    operation_options(out)},
+                        .only_one = {{"final-newline", "no-final-newline"}},
                         .section = "worker",
                         .operands = "a QUEUE or COMMAND",
                         .ends_with_command = true};

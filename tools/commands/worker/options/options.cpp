@@ -146,6 +146,10 @@ void complete(worker_options& options, const raw_options& raw, const command_lin
     check_result_options(line, options);
     if (options.runner() == runner_kind::stay_open && !line.given.contains("--prefetch"))
         options.prefetch_count = 1; // make_scheduler_options raises it to one for each slot
+    if (options.final_newline && options.keeps_exact_body)
+        throw usage_error("give either --final-newline or --no-final-newline");
+    if (!line.given.contains("--on-lost")) // a limit of one serves as a lock
+        options.kills_on_lost = raw.scheduling.shared_jobs == 1U;
     if (raw.once) {
         if (options.task_count_max.value_or(1) != 1)
             throw usage_error("--once means --max-tasks 1; give only one of them");

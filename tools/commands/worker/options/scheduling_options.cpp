@@ -229,7 +229,7 @@ option_group scheduling_options(worker_options& out, raw_scheduling& raw) {
           "Run at most N tasks at once, over all workers",
           "Give every worker the same value, up to 1000. --jobs still limits each worker. This is "
           "a throttle, not a lock: the command of a frozen or disconnected worker can overlap with "
-          "another."},
+          "another. With a limit of 1, --on-lost defaults to kill."},
          {"--shared-rate", takes::parsed("N/TIME", raw.shared_rate, read_shared_rate),
           "Limit how often tasks start, over all workers",
           "Give every worker the same value, from 1/d to 1000/s. Retries count as starts."},

@@ -197,7 +197,9 @@ result_publisher::send_next_task(const scheduling::outgoing& message, const deli
     const std::string derived_id = chained_id(id, message.position + 1);
     const std::string_view next_id = message_id_of(overrides.properties).value_or(derived_id);
     const auto now = std::chrono::system_clock::now();
-    property_builder builder(inherited_from(parent));
+    task_properties common = inherited_from(parent);
+    common.is_line = options_.next_format == chain_format::lines;
+    property_builder builder(common);
     builder.make(next_id, static_cast<std::uint64_t>(std::chrono::system_clock::to_time_t(now)), {},
                  {.not_before_ms = postpone(overrides.start, now).not_before_ms});
     const spec::basic::properties& properties = builder.overlay(overrides.properties);

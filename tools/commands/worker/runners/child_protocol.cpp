@@ -1,6 +1,7 @@
 #include <commands/worker/runners/child_protocol.hpp>
 
 #include <commands/worker/runners/verdict.hpp>
+#include <common/process/error_line.hpp>
 #include <common/task_format/task_line.hpp>
 #include <common/units/duration.hpp>
 
@@ -68,7 +69,7 @@ std::optional<run_result> check_fitness(const delivery& task, const worker_optio
 void append_request(std::string& out, const delivery& task, std::string_view ticket,
                     std::string_view queue, const worker_options& options) {
     if (options.writes_json)
-        append_task_line(out, task, {{"ticket", ticket}, {"queue", queue}});
+        append_request_line(out, task, ticket, queue);
     else
         out.append(ticket).append(" ").append(task.body());
     out += options.terminator();
@@ -78,7 +79,7 @@ run_result judge_answer(const child_answer& answer, child_result run,
                         const worker_options& options) {
     run.exit_code = answer.status.value_or(0);
     if (!answer.message.empty())
-        run.stderr_last_line = answer.message;
+        run.stderr_last_line = error_line(answer.message);
     run_result result = to_run_result(run, options.stop_codes);
     if (answer.status == scheduling::status_try_later)
         result.requested_delay = requested_delay(answer.message);
@@ -95,7 +96,7 @@ run_result judge_fault(child_fault fault, child_result end, std::string_view mal
     if (fault == child_fault::malformed_answer) {
         result.error = fmt::format("protocol error: expected a status from 0 to 255 after "
                                    "'task-done TICKET', but found '{}'",
-                                   malformed.substr(0, shown_answer_size_max));
+                                   error_line(malformed).substr(0, shown_answer_size_max));
     } else if (fault == child_fault::closed_output) {
         result.error = with_last_line("protocol error: the child closed its stdout", end);
     } else if (end.how == ending::exited) {

@@ -6,6 +6,7 @@
 #include <commands/worker/runners/verdict.hpp>
 #include <common/process/descendants.hpp>
 #include <common/process/environment.hpp>
+#include <common/task_format/task_parser.hpp>
 #include <queues/broker/file_name.hpp>
 
 #include <fmt/format.h>
@@ -18,6 +19,16 @@
 #include <vector>
 
 namespace taskwire::tools::worker {
+
+namespace {
+
+/// Returns the newline that follows the body, or "". A batch has its own terminators.
+std::string_view end_of_body(const delivery& task, const worker_options& options, bool as_line) {
+    const bool needs_newline = (as_line || options.final_newline) && !options.batch_size;
+    return needs_newline && !task.body().ends_with('\n') ? "\n" : "";
+}
+
+} // namespace
 
 task_info command_run::info_of(const held_delivery& task, const run_request& request) const {
     const worker_options& options = context_.options;
@@ -79,8 +90,8 @@ std::optional<scheduling::run_result> command_run::make_arguments(const delivery
             return unfit("unfit for --fields: " + fault);
     }
     if (wants_file(options.command, options.body_placeholder)) {
-        if (const system_failure why =
-                file_.write(context_.family->file_prefix(), spec.body, spec.body_end)) {
+        if (const system_failure why = file_.write(context_.family->file_prefix(), spec.body,
+                                                   end_of_body(task, options, false))) {
             return to_run_result({.how = ending::could_not_start,
                                   .error = why.error,
                                   .failed_call = std::string(why.call)},
@@ -107,9 +118,8 @@ void command_run::start(const run_request& request) {
     std::string metadata = metadata_json(info_);
     const std::string batch = options.batch_size ? join_batch(request, metadata) : "";
     child_spec spec;
-    const bool lacks_newline = options.final_newline && !task.body().ends_with('\n');
     spec.body = options.batch_size ? batch : task.body();
-    spec.body_end = lacks_newline && !options.batch_size ? "\n" : "";
+    spec.body_end = end_of_body(task, options, is_line(task) && !options.keeps_exact_body);
     if (const auto failure = make_arguments(task, spec))
         return on_end_(*failure);
     std::vector<std::string> variables = variables_for(metadata);

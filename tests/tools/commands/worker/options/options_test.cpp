@@ -81,6 +81,12 @@ TEST_SUITE("worker options") {
               std::string::npos);
     }
 
+    TEST_CASE("a shared limit of one ends its command when the connection is lost") {
+        CHECK(parse({"--shared-jobs", "1", "q", "cmd"}).kills_on_lost);
+        CHECK_FALSE(parse({"--shared-jobs", "2", "q", "cmd"}).kills_on_lost);
+        CHECK_FALSE(parse({"--shared-jobs", "1", "--on-lost", "keep", "q", "cmd"}).kills_on_lost);
+    }
+
     TEST_CASE("what becomes of failed tasks") {
         const auto options =
             parse({"--retry", "1s,1h*", "--max-attempts", "9", "--jitter", "0%", "--fail-codes",
