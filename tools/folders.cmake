@@ -41,7 +41,7 @@ taskwire_add_folder(common/process
     SOURCES answer_scanner.cpp body_file.cpp child.cpp child_ending.cpp command.cpp descendants.cpp
         environment.cpp error_line.cpp file_limit.cpp guard.cpp input_file.cpp input_pipe.cpp
         interpreter.cpp job_control.cpp launch.cpp line_merger.cpp output_pipe.cpp session.cpp
-        session_probe.cpp spawn.cpp temporary_folder.cpp unheard_output.cpp
+        session_probe.cpp shell.cpp spawn.cpp temporary_folder.cpp unheard_output.cpp
     USES taskwire_tools_console)
 taskwire_add_folder(common/health
     SOURCES address.cpp server.cpp service_manager.cpp
@@ -150,9 +150,9 @@ taskwire_add_folder(commands/worker
         stop_watchdog.cpp task.cpp worker.cpp worker_events.cpp
         intake/ack_receipts.cpp intake/ack_sender.cpp intake/cancellations.cpp intake/fetcher.cpp
         intake/in_flight.cpp intake/queue_consumer.cpp intake/queue_setup.cpp
-        options/child_options.cpp options/command_check.cpp options/command_warnings.cpp
+        options/child_options.cpp options/command_check.cpp options/command_options.cpp
         options/help_text.cpp options/option_table.cpp options/options.cpp
-        options/result_options.cpp options/scheduling_options.cpp options/shell_syntax.cpp
+        options/placeholder_checks.cpp options/result_options.cpp options/scheduling_options.cpp
         publish/copy_publisher.cpp publish/failing_replies.cpp publish/lease_client.cpp
         publish/result_publisher.cpp publish/retry_monitor.cpp
         report/event_json.cpp report/event_text.cpp report/metrics.cpp report/statistics.cpp

@@ -43,7 +43,7 @@ def commands(folder, url, count):
         "publish": ([f"{folder}/taskwire", "producer", "-q", "-u", url, queue],
                     ["amqp-publish", "-u", url, "-r", queue, "-p", "-l"]),
         "consume": ([f"{folder}/taskwire", "worker", "-q", "-u", url, "--exit-when-empty",
-                     "--prefetch", "256", queue],
+                     "--to-stdout", "--prefetch", "256", queue],
                     ["amqp-consume", "-u", url, "-q", queue, "-p", "256", "-c", str(count), "cat"]),
     }
 

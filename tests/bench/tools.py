@@ -21,6 +21,8 @@ import time
 import measuring
 import rabbitmq
 
+os.environ["TASKWIRE_TO_STDOUT"] = "true"  # not an option, because the release of --other may lack it
+
 BODY = "{:064}"
 JSON_BODY = '{{"body":"{:064}"}}'
 JSON_TASK = '{{"body":"{0:064}","id":"t{0}","priority":1,"headers":{{"to":"ann","n":{0}}}}}'

@@ -70,7 +70,7 @@ class Tools:
         # quorum queue without a leader after a kill.
         shared = [*WORKER, "--url", url, "--heartbeat", "2s", "--queue-type", "classic"]
         if index == 0 or LONG:  # a body alone does not show a redelivery
-            return [*shared, "-j", "2", name, "--shell", "read -r body; printf '%s %s %s\\n' "
+            return [*shared, "-j", "2", name, "--shell", "body=$(cat); printf '%s %s %s\\n' "
                     f"\"$body\" \"$TASK_REDELIVERED\" \"$TASK_ID\" >>{ledger}"]
         return [*shared, name]
 

@@ -40,7 +40,7 @@ class Delayed(Tools):
     def worker(self, url, name, _index, ledger):
         # A task takes a slot's channel for the last second of its delay.
         return [*WORKER, "-q", "--url", url, "--heartbeat", "2s", "-j", "40", name, "--shell",
-                "read -r body; printf '%s %s %s %s %s\\n' $body $TASK_REDELIVERED $TASK_ID "
+                "body=$(cat); printf '%s %s %s %s %s\\n' $body $TASK_REDELIVERED $TASK_ID "
                 f"$(date +%s%3N) $TASK_H_TASK_NOT_BEFORE >>{ledger}"]
 
 

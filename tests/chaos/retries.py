@@ -36,7 +36,7 @@ class Failing(Tools):
     def worker(self, url, name, index, ledger):
         return [*WORKER, "-q", "--url", url, "--heartbeat", "2s", "--queue-type",
                 self.queue_type, "-j", "16" if LONG else "2", "--retry", "500ms,1s", "--breaker", "0", name, "--shell",
-                f"read -r body; echo $body $TASK_ATTEMPT >>{self.attempts}; "
+                f"body=$(cat); echo $body $TASK_ATTEMPT >>{self.attempts}; "
                 f"[ $TASK_ATTEMPT = {self.succeeds_at} ] || {{ echo attempt $TASK_ATTEMPT >&2; exit 7; }}; "
                 f"printf '%s %s %s\\n' $body $TASK_REDELIVERED $TASK_ID >>{ledger}"]
 

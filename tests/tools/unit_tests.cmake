@@ -26,7 +26,7 @@ taskwire_add_folder_test(common/io common
 taskwire_add_folder_test(common/process common
     answer_scanner_test.cpp child_ending_test.cpp child_output_test.cpp child_test.cpp
     environment_test.cpp interpreter_test.cpp line_merger_test.cpp output_tail_test.cpp
-    spawn_test.cpp)
+    shell_test.cpp spawn_test.cpp)
 taskwire_add_folder_test(common/task_format common
     delay_test.cpp message_builder_test.cpp message_id_test.cpp postponement_test.cpp
     property_builder_test.cpp queue_plan_test.cpp roll_call_test.cpp task_copy_test.cpp

@@ -35,11 +35,11 @@ ATTEMPT = """attempt() {
     esac
 }
 """
-PLAIN = ATTEMPT + 'read -r task; attempt "$task"'
+PLAIN = ATTEMPT + 'task=$(cat); attempt "$task"'
 BATCH = ATTEMPT + """set -- $(cat)
 case $#:$* in 1:*) attempt "$1" ;; *flaky* | *doomed*) exit 1 ;; *) for task; do attempt "$task"; done ;; esac"""
 HANDLER = ATTEMPT + 'while read -r ticket task; do attempt "$task"; echo "task-done $ticket $?"; done'
-STAGE = ATTEMPT + 'read -r task; attempt "$TASK_QUEUE-$task" && echo "$task"'
+STAGE = ATTEMPT + 'task=$(cat); attempt "$TASK_QUEUE-$task" && echo "$task"'
 
 
 class SeededCase(AdminCase):

@@ -83,7 +83,7 @@ class Faults(ResultCase):
         self.assertEqual(headers[CALL_TIMEOUT], 3_600_000)
         self.publish(b"a", headers=headers)
         self.work("--once", "--then", target := self.other_queue("next"), self.queue, "--shell",
-                  "env | grep -i call.timeout; cat")
+                  "env | grep -i call.timeout || :; cat")
         _, chained, body = self.take(target)
         self.assertEqual((body, chained.headers.get(CALL_TIMEOUT)), (b"a", None))
         producer, _ = self.start_producer("--jsonl", stdin=subprocess.PIPE)

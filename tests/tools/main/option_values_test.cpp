@@ -127,6 +127,7 @@ std::string complaint(const tool& which, const strings& arguments) {
 
 TEST_CASE("unknown option of any tool takes a value that nobody means") {
     const scoped_environment url("AMQP_URL", "amqps://127.0.0.1:1/");
+    const scoped_environment to_stdout("TASKWIRE_TO_STDOUT", "true");
     int option_count = 0;
     int refused = 0;
     int taken = 0;

@@ -113,7 +113,7 @@ class Others(ApplicationCase):
         self.save("submit.mjs", "javascript")
         self.shell("sed s/mails/unserved/ submit.mjs >unserved.mjs && taskwire producer --create unserved")
         waiting = self.start("node", "unserved.mjs", "0", stderr=subprocess.PIPE)
-        self.shell("taskwire worker --once unserved")  # this worker does not reply
+        self.shell("taskwire worker --once unserved true")  # this worker does not reply
         shared_broker.do("ctl", "close_all_connections", "-p", self.url.rpartition("/")[2], "test")
         self.assertIn("disconnected", waiting.communicate(timeout=60)[1])
         self.check_submitter("node submit.mjs")

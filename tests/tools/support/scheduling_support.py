@@ -4,7 +4,7 @@ import subprocess
 from harness.paths import PRODUCER
 from worker_support import Gate, WorkerCase
 
-ECHO = ("--shell", 'read -r body; echo "$TASK_QUEUE $body $TASK_REDELIVERED"')
+ECHO = ("--shell", 'body=$(cat); echo "$TASK_QUEUE $body $TASK_REDELIVERED"')
 
 
 class SupplyCase(WorkerCase):

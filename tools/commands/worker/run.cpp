@@ -1,7 +1,6 @@
 #include <commands/worker/run.hpp>
 
 #include <commands/worker/options/command_check.hpp>
-#include <commands/worker/options/command_warnings.hpp>
 #include <commands/worker/options/options.hpp>
 #include <commands/worker/report/event_json.hpp>
 #include <commands/worker/worker.hpp>
@@ -89,11 +88,9 @@ int run(const invocation& call) {
         return to_int(exit_code::ok);
     }
     if (options.runner() == runner_kind::print && was_closed(STDOUT_FILENO))
-        throw usage_error("stdout is closed; without a COMMAND the bodies would be lost");
+        throw usage_error("stdout is closed; --to-stdout would lose the bodies");
     const connect_options to = resolve(options.shared, call.command);
     console out(call.command, options.shared, to, options.logs_json ? message_json : nullptr);
-    for (const std::string& warning : command_warnings(options))
-        out.says.important_warning(warning);
     if (options.runs_commands() && !can_execute_command(options, out.says))
         return to_int(exit_code::configuration);
     if (options.runs_commands())

@@ -5,6 +5,7 @@
 #include <commands/worker/scheduler/retry_policy.hpp>
 #include <common/cli/shared_options.hpp>
 #include <common/health/address.hpp>
+#include <common/process/child.hpp>
 
 #include <taskwire/consumer_options.hpp>
 
@@ -51,7 +52,7 @@ inline constexpr std::chrono::milliseconds pause_check_default{4'000};
 struct worker_options {
     shared_options shared;
     std::vector<queue_choice> queues;
-    std::vector<std::string> command; // empty: bodies go to stdout
+    std::vector<std::string> command; // empty with --to-stdout
     /// In the command's arguments; "": they have no placeholders at all.
     std::string body_placeholder = "{}";
     std::optional<std::string> passed_url; // of the broker, for the command
@@ -61,7 +62,7 @@ struct worker_options {
     std::chrono::milliseconds kill_after{10'000};
     std::chrono::milliseconds ack_deadline{std::chrono::minutes{30}}; // of the broker
     std::chrono::milliseconds lease_time{std::chrono::minutes{10}};
-    scheduling::exit_statuses stop_codes = scheduling::exit_statuses{}.set(99);
+    scheduling::exit_statuses stop_codes;
     scheduling::retry_policy retries;
     std::uint64_t failure_count_max = 20;                // --breaker; 0: none
     bool is_breaker_explicit = false;                    // --breaker was given
@@ -86,13 +87,14 @@ struct worker_options {
     bool reads_fields = false;
 
     bool exit_when_empty = false;
+    bool runs_once = false;
     std::optional<std::chrono::milliseconds> exit_when_idle;
     std::optional<std::uint64_t> task_count_max;
     std::optional<std::chrono::milliseconds> time_max;
     std::optional<std::chrono::milliseconds> drain_timeout;
-    bool final_newline = false; // the command gets one where the body has none
+    bool final_newline = false;    // the command gets one where the body has none
     bool keeps_exact_body = false; // --no-final-newline
-    bool has_no_stdin = false;  // the command reads /dev/null
+    stdin_source input = stdin_source::body;
 
     bool is_strict = false;
     bool always_polls = false;

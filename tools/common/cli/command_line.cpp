@@ -91,15 +91,12 @@ class filler {
                 filled.push_back(name);
                 if (given.back().is_for_all_tools)
                     inherited_["--" + name] = given.back().place;
-                if (!given.back().uncut_value.empty())
-                    cut_["--" + name] = given.back();
             }
         for (const std::string& name : filled)
             decide(name);
     }
 
     const std::map<std::string, std::string>& inherited() const { return inherited_; }
-    const std::map<std::string, sourced_value>& cut() const { return cut_; }
 
   private:
     void decide(const std::string& name) {
@@ -142,7 +139,6 @@ class filler {
     const command_table& table_;
     std::set<std::string> decided_;
     std::map<std::string, std::string> inherited_;
-    std::map<std::string, sourced_value> cut_;
 };
 
 /// CLI11 would take the argument after `--name=` as the value. A NUL, which no argument can
@@ -279,8 +275,7 @@ command_line parse_command_line(const command_table& table,
             .given = given_options(app),
             .typed = typed,
             .ends_with_literal = ends_with_literal(app),
-            .inherited = fill.inherited(),
-            .cut = fill.cut()};
+            .inherited = fill.inherited()};
 }
 
 } // namespace taskwire::tools

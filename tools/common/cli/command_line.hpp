@@ -1,7 +1,6 @@
 #pragma once
 
 #include <common/cli/option.hpp>
-#include <common/cli/option_sources.hpp>
 #include <common/cli/option_value.hpp>
 #include <common/cli/usage_error.hpp>
 
@@ -26,8 +25,6 @@ struct command_line {
     /// The options that come from a setting for all tools, with its place: `$TASKWIRE_TTL`, or a
     /// line before the first section.
     std::map<std::string, std::string> inherited = {};
-    /// The options whose value comes from a line of the file, and was ended there by a comment.
-    std::map<std::string, sourced_value> cut = {};
 };
 
 /// Parses `arguments` (without the program's name), then takes missing options from

@@ -43,6 +43,10 @@ std::string_view without_comment(std::string_view text) {
     return trimmed(text.substr(0, find_comment(text)));
 }
 
+bool starts_with_quote(std::string_view text) {
+    return text.starts_with('"') || text.starts_with('\'');
+}
+
 /// `text` begins with a quote.
 std::string_view read_quoted(std::string_view text, const std::string& place) {
     const std::size_t end = text.find(text.front(), 1);
@@ -52,6 +56,27 @@ std::string_view read_quoted(std::string_view text, const std::string& place) {
     if (!rest.empty() && !is_comment(rest))
         throw usage_error(fmt::format("{}: only a comment may follow the closing quote", place));
     return text.substr(1, end - 1);
+}
+
+/// The shell itself skips a `#` comment. Quotes are the shell's, unless they enclose the whole
+/// value.
+std::string_view read_shell_line(std::string_view text, const std::string& place) {
+    const std::size_t end = starts_with_quote(text) ? text.find(text.front(), 1) : 0;
+    if (end != 0 && end != std::string_view::npos) {
+        const std::string_view rest = trimmed(text.substr(end + 1));
+        if (rest.empty() || rest.starts_with('#'))
+            return text.substr(1, end - 1);
+    }
+    if (text.find(" ;") == std::string_view::npos && text.find("\t;") == std::string_view::npos)
+        return text;
+    const char quote = text.find('\'') == std::string_view::npos ? '\'' : '"';
+    throw usage_error(fmt::format(
+        "{}: ' ;' in the value of 'shell' could start a comment or a command. For a comment, use "
+        "#. Otherwise {}",
+        place,
+        text.find(quote) == std::string_view::npos
+            ? fmt::format("write: shell = {0}{1}{0}", quote, text)
+            : "remove the space before each ';'"));
 }
 
 /// The section that begins; "" if it is no tool's.
@@ -73,12 +98,13 @@ config_entry read_entry(std::string_view text, const std::string& place) {
     if (before.size() == text.size() || find_comment(before) < before.size())
         return result;
     const std::string_view value = trimmed(text.substr(before.size() + 1));
-    if (value.starts_with('"') || value.starts_with('\'')) {
+    if (result.name == "shell") {
+        result.value = read_shell_line(value, place);
+    } else if (starts_with_quote(value)) {
         result.value = read_quoted(value, place);
     } else {
         result.value = without_comment(value);
         result.comment = value.substr(find_comment(value));
-        result.uncut_value = result.comment.empty() ? "" : value;
     }
     return result;
 }

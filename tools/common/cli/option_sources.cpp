@@ -62,7 +62,7 @@ option_values read_config(const command_table& table, const std::string& path,
             warnings.push_back(fmt::format("{}: the value of '{}' ends at '{}', which starts a "
                                            "comment; quote the value to keep all of it",
                                            entry.place, name, entry.comment.front()));
-        result[name].push_back({entry.value, entry.place, !entry.is_in_section, entry.uncut_value});
+        result[name].push_back({entry.value, entry.place, !entry.is_in_section});
     }
     return result;
 }

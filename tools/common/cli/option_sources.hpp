@@ -14,7 +14,6 @@ struct sourced_value {
     std::string value;
     std::string place;
     bool is_for_all_tools = true; // false if set in a section of the configuration file
-    std::string uncut_value = {}; // the value with its comment, if a comment has ended it
 };
 
 /// The keys are the options' long names, without dashes.

@@ -1,5 +1,7 @@
 #include <common/cli/shell_word.hpp>
 
+#include <algorithm>
+
 namespace taskwire::tools {
 
 std::string shell_word(const std::string& text) {
@@ -14,14 +16,17 @@ std::string shell_word(const std::string& text) {
     return result + "'";
 }
 
-std::string shell_operands(const std::vector<std::string>& words) {
+std::string shell_words(const std::vector<std::string>& words) {
     std::string result;
-    bool has_dash = false;
-    for (const std::string& each : words) {
+    for (const std::string& each : words)
         result += (result.empty() ? "" : " ") + shell_word(each);
-        has_dash = has_dash || each.starts_with('-');
-    }
-    return (has_dash ? "-- " : "") + result;
+    return result;
+}
+
+std::string shell_operands(const std::vector<std::string>& words) {
+    const bool has_dash =
+        std::ranges::any_of(words, [](const std::string& each) { return each.starts_with('-'); });
+    return (has_dash ? "-- " : "") + shell_words(words);
 }
 
 std::string vhost_option(const std::string& vhost) {

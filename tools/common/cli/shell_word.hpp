@@ -9,6 +9,9 @@ namespace taskwire::tools {
 /// `text` quoted for a shell.
 std::string shell_word(const std::string& text);
 
+/// The words, each quoted.
+std::string shell_words(const std::vector<std::string>& words);
+
 /// The last words of a command, quoted, and behind `--` if one looks like an option.
 std::string shell_operands(const std::vector<std::string>& words);
 

@@ -30,9 +30,16 @@ enum class child_notice {
     outlived,    // by processes of its session, which are now terminated
 };
 
+/// What a child that is not long-lived has as its stdin.
+enum class stdin_source {
+    body,
+    empty,      // /dev/null
+    unreadable, // /dev/null for writing only, so a program that expects the body fails
+};
+
 /// The process to run for one task.
 struct child_spec {
-    std::vector<std::string> argv = {};            // see shell_command() for a line of shell
+    std::vector<std::string> argv = {};
     std::vector<std::string> environment = {};     // NAME=value; nothing is inherited
     std::string_view body = {};                    // stdin; copied by start()
     std::string_view metadata = {};                // JSON on descriptor 3; copied by start()
@@ -52,7 +59,7 @@ struct child_spec {
     /// What is left of its session after its exit and its output is terminated. After exit status
     /// 0, it first gets kill_after to finish.
     bool ends_session = false;
-    bool has_no_stdin = false; // stdin is /dev/null instead of the body
+    stdin_source source = stdin_source::body;
 };
 
 enum class ending {

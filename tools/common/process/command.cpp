@@ -2,7 +2,6 @@
 
 #include <cerrno>
 #include <string_view>
-#include <utility>
 
 namespace taskwire::tools {
 
@@ -14,10 +13,6 @@ bool is_program_missing(int error) {
 bool is_lasting(int error) {
     return error == EPERM || error == EACCES || error == ENOSYS || error == EROFS ||
            error == ENOENT || error == ENOTDIR;
-}
-
-std::vector<std::string> shell_command(std::string line) {
-    return {"/bin/sh", "-c", std::move(line)};
 }
 
 std::vector<std::string> paths_of(const std::vector<std::string>& argv,

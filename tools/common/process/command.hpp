@@ -5,9 +5,6 @@
 
 namespace taskwire::tools {
 
-/// The argv that runs a line of shell.
-std::vector<std::string> shell_command(std::string line);
-
 /// The files that argv[0] may mean, in the order of the PATH in `environment`.
 std::vector<std::string> paths_of(const std::vector<std::string>& argv,
                                   const std::vector<std::string>& environment);

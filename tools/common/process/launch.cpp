@@ -26,8 +26,9 @@ void stop_ignoring_children() {
 system_failure open_input(const child_spec& spec, unique_fd& out) {
     if (spec.input != nullptr)
         return spec.input->open(out);
-    if (spec.has_no_stdin) {
-        out.reset(::open("/dev/null", O_RDONLY | O_CLOEXEC));
+    if (spec.source != stdin_source::body) {
+        const int access = spec.source == stdin_source::empty ? O_RDONLY : O_WRONLY;
+        out.reset(::open("/dev/null", access | O_CLOEXEC));
         return {out ? 0 : errno, "open /dev/null"};
     }
     out = make_input_file("taskwire-body", spec.body, spec.body_end);

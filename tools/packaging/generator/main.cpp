@@ -44,7 +44,7 @@ std::string defaults_page(const std::vector<command_table>& tables) {
     };
     std::string page = fmt::format("# Defaults\n\n{}\n\n", origin);
     page += "Some defaults depend on other options, as `--help` explains. For example, the "
-            "worker's `--prefetch` is 100 only without a command.\n";
+            "worker's `--prefetch` is 100 only with `--to-stdout`.\n";
     page += heading("Options of most subcommands");
     for (const auto& [row, count] : uses)
         page += is_shared(row) ? row : "";

@@ -14,7 +14,7 @@ from terminal import needs_terminal
 class Delete(AdminCase):
     def test_nothing_is_left(self):
         self.produce("retried")
-        self.work("--once", "--retry", "5m", self.queue, "false")
+        self.work("--once", "--retry", "5m", self.queue, "false", expect=75)
         self.produce("--delay", "1h", "later")
         lease = self.queue + ".lease.of-a-killed-worker"
         self.channel.queue_declare(lease, durable=True)
@@ -38,7 +38,7 @@ class Delete(AdminCase):
 
     def test_one_connection_and_four_channels_are_enough_to_find_all_queues(self):
         self.produce("task")
-        self.work("--once", "--retry", "40m", self.queue, "false")
+        self.work("--once", "--retry", "40m", self.queue, "false", expect=75)
         self.broker = self.add_user('<<"max-connections">> => 1, <<"max-channels">> => 4', ".*")
         self.assertEqual(self.status("--retry", "40m")["waiting"], 1)
         self.assertIn("1 waiting", self.taskwire("purge", "--waiting", "-y", self.queue)[1])

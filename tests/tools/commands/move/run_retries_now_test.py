@@ -20,7 +20,7 @@ class Retries(SelectionCase):
         start = time.time()
         self.work("--max-tasks", "2", "--retry", "10m", self.queue, "false")
         failed_by = time.time()
-        self.work("--once", "--retry", "1h", self.queue, "false")
+        self.work("--once", "--retry", "1h", self.queue, "false", expect=75)
         self.produce("--delay", "90m", "later")
         delay_s = self.first_expiration_s()
         until(lambda: time.time() > failed_by + 3, "a part of the delay to pass")

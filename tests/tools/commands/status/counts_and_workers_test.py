@@ -30,7 +30,7 @@ class Status(AdminCase):
         self.work("--max-tasks", "2", "--retry", "none", self.queue, "false", expect=1)
         self.produce("--delay", "1h", "delayed", "delayed too")
         self.produce("retried")
-        self.work("--once", "--retry", "1h", "--jitter", "0", self.queue, "false")
+        self.work("--once", "--retry", "1h", "--jitter", "0", self.queue, "false", expect=75)
         self.produce("long")
         leasing = self.start("-v", "--ack-deadline", "2s", self.queue, "--shell", gate.shell())
         gate.await_begun()
@@ -201,7 +201,7 @@ class Stderr(AdminCase):
             gate = self.gate()
             self.produce("task")
             worker = self.start("--once", *options, self.queue, "--shell",
-                                rf"read -r t _; printf 'a\n10%%\r50%%\n' >&2; {gate.shell()}; echo task-done $t 0")
+                                rf"read -r t _ || :; printf 'a\n10%%\r50%%\n' >&2; {gate.shell()}; echo task-done $t 0")
             self.hear(worker, "50%")
             self.until_status(workers=1)
             self.assertEqual(self.status(*WITHIN)["workers"][0]["oldest_tasks"][0].get("stderr"), expected)

@@ -79,7 +79,7 @@ class Wait(AdminCase):
 
     def test_it_finds_the_retry_of_a_worker_that_has_left_and_so_does_purge(self):
         self.produce("task")
-        self.work("--once", "--retry", "30m", self.queue, "false")
+        self.work("--once", "--retry", "30m", self.queue, "false", expect=75)
         self.taskwire("wait", "--timeout", "3s", self.queue, expect=75)
         self.assertIn("1 waiting", self.taskwire("purge", "--waiting", "-y", self.queue)[1])
 

@@ -188,7 +188,7 @@ class AnotherUser(WorkerCase):
 class Files(WorkerCase):
     def test_a_file_with_the_body_outlasts_stdin_but_not_the_task(self):
         self.given(b"body ")
-        process = self.start(self.queue, "sh", "-c",
+        process = self.start("--stdin", self.queue, "sh", "-c",
                              'echo other | cat "$1"; echo "$1" | xargs cat; cat "$1" & wait; '
                              'cat >/dev/null; cat "$1"; echo "$1"', "sh", "{file}")
         *bodies, path = process.stdout.readline().decode().split()

@@ -1,81 +1,210 @@
 #!/usr/bin/env python3
-"""Commands that would succeed without doing their work: --no-stdin, and the worker's warnings."""
+"""Commands that would succeed without doing their work: the worker's safe defaults, and its refusals."""
 import gzip
+import os
 import pathlib
 import re
 import shlex
-import subprocess
+import sys
 
 import worker_support
 from admin_support import AdminCase
 from harness.paths import TOOLS
 
 
-class Pitfalls(AdminCase):
-    def warnings(self, arguments):
-        """The worker warns before it finds that its command or its queue is missing."""
-        return self.work("-q", "--must-exist", self.queue, *shlex.split(arguments), expect=78)[1]
+class PitfallCase(AdminCase):
+    def setUp(self):
+        super().setUp()
+        self.home = pathlib.Path(self.folder.name)
+        self.environment = {name: value for name, value in os.environ.items() if name != "TASKWIRE_TO_STDOUT"}
 
-    def test_no_stdin_takes_the_body_only_from_stdin(self):
-        self.given("body", "body")
-        command = (self.queue, "sh", "-c", 'echo "$1,$(cat "$2"),$(cat)"', "sh", "{}", "{file}")
-        self.assertEqual(self.work("--once", *command)[0], b"body,body,body\n")
-        self.assertEqual(self.work("--once", "--no-stdin", *command)[0], b"body,body,\n")
+    def worker(self, line, expect=0, **variables):
+        """Runs a worker in the test's folder. `line` is what follows the queue."""
+        return self.taskwire("worker", self.queue, *shlex.split(line), expect=expect, cwd=self.home,
+                             env=self.environment | variables)
+
+    def output(self, line, body="body", expect=0, **variables):
+        self.given(body)
+        return self.worker(f"--once --retry none {line}", expect, **variables)[0]
+
+    def refusal(self, line):
+        return self.worker(f"-q --max-time 0 {line}", expect=64)[1].splitlines()[0]
+
+    def correction(self, line):
+        return self.refusal(line).split(" write: ", 1)[1]
+
+    def assert_accepted(self, *lines):
+        """Such a worker gets as far as its missing queue or command."""
+        for line in lines:
+            with self.subTest(line):
+                _, err = self.taskwire("worker", "--must-exist", self.queue + "-missing", *shlex.split(line),
+                                       expect=78, env=self.environment)
+                self.assertRegex(err, "^[^\n]*(does not exist|cannot execute)")
+
+
+class MissingCommand(PitfallCase):
+    def test_only_to_stdout_prints_and_acknowledges(self):
+        self.given("a")
+        for line in ("", "--", "--jsonl", "--to-stdout=false"):
+            self.assertIn("--to-stdout", self.refusal(line))
+        self.assertEqual(self.count(), 1)
+        self.assertEqual(self.worker("--once --to-stdout")[0], "a\n")
+
+    def test_a_command_overrides_the_setting_but_conflicts_with_the_option(self):
+        (self.home / "worker.conf").write_text("to-stdout = true\n")
+        self.assertEqual(self.output("--config worker.conf"), "body\n")
+        self.assertEqual(self.output("--config worker.conf echo ran"), "ran\n")
+        self.assertEqual(self.output("--shell 'echo ran'", TASKWIRE_TO_STDOUT="1"), "ran\n")
+        for line in ("--to-stdout cat", "--to-stdout --shell cat"):
+            self.assertIn("--to-stdout", self.refusal(line))
+
+
+class ShellLines(PitfallCase):
+    def test_the_first_failure_fails_the_task(self):
+        for line in ("false | cat", "false; true", "false &>log", "name=$(false; echo a)"):
+            with self.subTest(line):
+                self.assertEqual(self.output("--shell " + shlex.quote(line + "; echo went on"), expect=1), "")
+        self.assertEqual(self.output("--shell 'set +e +o pipefail; false; false | echo went on'"), "went on\n")
+
+    def test_a_line_prints_what_it_prints_in_dash(self):
+        for name in ("start", ".bashrc"):
+            (self.home / name).write_text("echo start-up file\n")
+        line = shlex.quote(r"""echo {a,b} 'c\td'; echo "$BASH_ENV" """)
+        out = self.output("--shell " + line, BASH_ENV="./start", HOME=str(self.home), SSH_CLIENT="a", SHLVL="0")
+        self.assertEqual(out, "{a,b} c\td\n./start\n")
+
+    def test_a_long_lived_line_survives_a_failure(self):
+        line = 'while read -r ticket _; do false; false | true; echo "task-done $ticket $?"; done'
+        self.output("--stay-open --shell " + shlex.quote(line))
+
+    def test_the_setting_takes_the_rest_of_its_line(self):
+        config = self.home / "worker.conf"
+        for value, out in (("echo 'a # b'; echo c # d", "a # b\nc\n"), ("'echo a ; echo b' # c", "a\nb\n"),
+                           ('"echo" a', "a\n"), ('"pwd"; echo b', f"{self.home}\nb\n")):
+            config.write_text(f"shell = {value}\n")
+            self.assertEqual(self.output("--config worker.conf"), out)
+
+    def test_a_semicolon_that_may_start_a_comment_is_refused(self):
+        config = self.home / "worker.conf"
+        for value in ("mkdir -p out ; echo ran", "'true' ; echo ran"):
+            config.write_text(f"shell = {value}\n")
+            config.write_text(self.correction("--config worker.conf"))
+            self.assertEqual(self.output("--config worker.conf"), "ran\n")
+        config.write_text("""shell = cd "/x"\t;./job 'a'\n""")
+        self.assertIn("remove the space", self.refusal("--config worker.conf"))
+
+
+class Stdin(PitfallCase):
+    def test_a_body_in_an_argument_is_not_also_on_stdin(self):
+        for placeholder in ("{}", "{file}"):
+            command = f"sh -c cat sh {placeholder}"
+            self.assertEqual(self.output(command, expect=1), "")
+            self.assertEqual(self.output("--stdin " + command), "body")
+            self.assertEqual(self.output("--no-stdin " + command), "")
+        self.output(f"{sys.executable} -c 'import sys; sys.stdin.read()' {{}}", expect=1)
+
+    def test_other_placeholders_leave_it_there(self):
+        self.assertEqual(self.output("--fields sh -c cat sh {.a} {id} {slot}", '{"a":1}'), '{"a":1}')
+        self.assertEqual(self.output("-I % sh -c cat sh {}"), "body")
+
+    def test_the_option_overrides_the_opposite_setting(self):
+        self.assertEqual(self.output("--stdin sh -c cat sh {}", TASKWIRE_NO_STDIN="1"), "body")
+        self.assertEqual(self.output("--no-stdin cat", TASKWIRE_STDIN="1"), "")
+        self.assertIn("cannot be combined", self.refusal("--stdin --no-stdin cat"))
 
     def test_no_stdin_is_refused_where_the_command_would_get_no_task(self):
         for option in ("--stay-open", "--batch=2"):
-            self.assertIn(option.split("=")[0], self.work("--no-stdin", option, self.queue, "cat", expect=64)[1])
-        self.given("a")
-        self.assertEqual(self.work("--no-stdin", "--batch=2", "--once", self.queue, "cat", "{file}")[0], b"a\n")
+            self.assertIn(option.split("=")[0], self.refusal(f"--no-stdin {option} cat"))
+        self.assertEqual(self.output("--no-stdin --batch=2 cat {file}"), "body\n")
 
-    def test_ffmpeg_gets_a_warning_if_it_would_read_the_body_as_keys(self):
-        for each in ("ffmpeg -i {} out", "nice /opt/ffmpeg -i {file} out", "--fields ffmpeg -i {.path} out",
-                     "-I % ffmpeg -i % -", "sh -c 'ffmpeg -i $1 out' sh {}",
+    def test_ffmpeg_is_refused_if_it_would_read_the_body_as_keys(self):
+        for each in ("--fields ffmpeg -i {.path} out", "nice /opt/ffmpeg -i {id}.wav out",
+                     "--fields sh -c 'ffmpeg -i $1 out' sh {.path}",
                      "--fields --shell 'ffmpeg -i $TASK_FIELD_PATH out'"):
-            self.assertIn("keystrokes", self.warnings(each), each)
-        for each in ("ffmpeg -nostdin -i {} out", "--no-stdin ffmpeg -i {} out", "ffmpeg -i - {id}", "grep ffmpeg {}",
-                     "ffmpeg -i pipe:0 -i {file} out", "sh -c 'ffmpeg -i $1 out </dev/null' sh {}",
-                     "--shell 'ffmpeg -i $(cat) out'"):
-            self.assertNotIn("keystrokes", self.warnings(each), each)
+            self.assertIn("keystrokes", self.refusal(each), each)
+        self.assert_accepted("ffmpeg -i {} out", "ffmpeg -i {file} out", "ffmpeg -i - {id}", "ffmpeg -i pipe:0 out",
+                             "--fields ffmpeg -nostdin -i {.path} out", "--fields --no-stdin ffmpeg -i {.path} out",
+                             "--fields grep ffmpeg {.path}", "--shell 'ffmpeg -i $(cat) out'",
+                             "--fields --shell 'ffmpeg -i $TASK_FIELD_PATH out </dev/null'")
 
-    def test_a_redirection_that_the_shell_lacks_gets_a_warning(self):
-        hides_failure = subprocess.run(["/bin/sh", "-c", "false &>/dev/null"]).returncode == 0
-        for each in ("job &>log", "job&>>log", "job '\\' \"'\" $# &> log", "# it's\njob &>log"):
-            for shell in ("--shell ", "sh -ec "):
-                self.assertEqual("'&>'" in self.warnings(shell + shlex.quote(each)), hides_failure, each)
-        for each in ("job >log 2>&1", "bash -c 'job &>log'", 'echo "\\"&>"', "echo \\&>log", "job &&>done",
-                     "job # &>", "cat <<END\n&>\nEND"):
-            self.assertNotIn("'&>'", self.warnings("--shell " + shlex.quote(each)), each)
-        self.assertNotIn("'&>'", self.warnings("bash -c 'job &>log'"))
 
-    def test_a_comment_must_not_cut_the_job_off_a_shell_setting(self):
-        config = pathlib.Path(self.folder.name, "worker.conf")
+class Placeholders(PitfallCase):
+    BODY = "a  b; touch 'ran' $(touch ran)"
 
-        def start(line, *arguments, expect):
-            config.write_text(f"shell = {line}\n")
-            return self.work("--must-exist", "--config", config, self.queue, *arguments, expect=expect)[1]
-        for each in ("cd /x", "export A=1", "set -e; umask 077", ". ./env 2>&1", "A='b c' B=$(cat | tr a b)",
-                     "A=`id -u`", "cd /x || exit 1", "cd /x && A=1"):
-            quote = '"' if "'" in each else "'"
-            self.assertIn(f"shell = {quote}{each} ; ./job{quote}\n", start(each + " ; ./job", expect=64))
-        self.assertIn("remove the space", start("""cd "/x" ; ./job 'a'""", expect=64))
-        for each in ("./job", "A=1 ./job", "cd /x && ./job", "cd /x; ./job", "cdrecord", "./a=b", "exit 0"):
-            self.assertIn("starts a comment", start(each + " ; a comment", expect=78))
-        start("cd /x ; ./job", "--shell", "./job", expect=78)
+    def test_a_body_in_a_shell_line_is_refused_with_a_line_that_works(self):
+        for line, out in (("sh -c 'echo {}'", "%s\n"), ("""env bash -eo pipefail -c 'echo "<{}>"'""", "<%s>\n"),
+                          ("""sh -c -- "echo '<{}>' $1" name first""", "<%s> first\n"),
+                          ("--shell 'echo {}; echo {attempt} {slot}'", "%s\n1 1\n"), ("--shell 'cat {file}'", "%s")):
+            with self.subTest(line):
+                self.assertEqual(self.output(self.correction(line), self.BODY), out % self.BODY)
+        self.assertFalse((self.home / "ran").exists())
+
+    def test_so_is_a_field(self):
+        for options, line in (("--fields", "sh -c 'echo {.a.b}'"), ("", "--shell 'echo {.a.b}'")):
+            corrected = self.correction(f"{options} {line}")
+            self.assertEqual(self.output(f"{options} {corrected}", '{"a": {"b": "c;  d"}}'), "c;  d\n")
+
+    def test_so_are_the_placeholders_of_gnu_parallel(self):
+        corrected = self.correction("--shell 'echo {.} {/} {//} {/.} {%}'")
+        self.assertEqual(self.output(corrected, "a b/c.txt"), "a b/c c.txt a b c 1\n")
+        for each in ("{.}", "{/}", "{//}", "{/.}", "{#}", "{%}"):
+            self.assertIn(f"GNU parallel's {each}", self.refusal(f"mv {{}} {each}.bak"))
+
+    def test_task_text_must_not_become_code(self):
+        for each in ("-I % bash -lc 'echo %'", "sh -c 'a;{}'", "flock lock -c 'gzip {}'", "-I {} sh -c 'echo {}'",
+                     "--fields psql -c 'select {.id}'", "sh wrapper bash -c 'a;{}'"):
+            self.assertIn("could inject code", self.refusal(each), each)
+        self.assert_accepted("gzip -c {}", "gzip -c in/{}.txt", "--fields gzip -c '{.file name}'", "sh -c {}",
+                             "sh script -c a{}", "sh -c 'cat {file} >{id}'", "-I '' sh -c 'find -exec rm {} +'")
+
+    def test_one_that_would_not_be_replaced_is_refused(self):
+        for each in ("--shell 'gzip >{id}.gz'", "-I % --shell 'gzip %'", "--stay-open --shell 'job {}'"):
+            self.assertIn("not replaced in --shell", self.refusal(each), each)
+        for each in ("echo 'to {.name}'", "--shell 'echo $TASK_FIELD_NAME'", "sh -c 'echo $TASK_FIELD_NAME'"):
+            self.assertIn("needs --fields", self.refusal(each), each)
+
+    def test_other_braces_are_text(self):
+        self.assert_accepted("--shell 'echo ${id} ${file} ${#} {{.}} {{.Name}} {{id}} {a} ${TASK_FIELD_A:-}'",
+                             "--shell 'find . -exec rm {} +'", "--shell 'ls | xargs -I{} echo {}'",
+                             "-I '' --shell 'jq {id}; echo {} {.}'", "-I {.} touch {.}", "docker ps --format {{.ID}}")
+        self.assertEqual(self.output("-I {} echo {} jsonpath={.status} {.}"), "body jsonpath={.status} {.}\n")
+        self.assertEqual(self.output("sh -c 'id=$1; echo ${id}' sh {}"), "body\n")
+
+    def test_a_body_that_would_be_an_option_fails_for_good(self):
+        (self.home / "--help").touch()
+        self.given("--help")
+        self.worker("--once gzip {}", expect=1)
+        self.assertRegex(self.take(self.failed)[1].headers["task-error"], r"^unfit .* write -- \{\}")
+        self.output("gzip -- {}", "--help")
+        self.assertTrue((self.home / "--help.gz").exists())
+
+
+class Statuses(PitfallCase):
+    rungs_ms = (3_600_000,)
+
+    def test_99_is_a_failure(self):
+        self.output("--shell 'exit 99'", expect=1)
+        self.assertEqual(self.take(self.failed)[1].headers["task-exit"], 99)
+
+    def test_once_reports_a_task_that_waits_for_a_retry(self):
         self.given("a")
-        config.write_text("shell = 'cd / ; pwd'\n")
-        self.assertEqual(self.work("--config", config, "--once", self.queue)[0], b"/\n")
+        self.worker("--once --retry 1h false", expect=75)
+        self.until_count(1, self.rung(3_600_000))
+
+
+class Pitfalls(PitfallCase):
+    def test_an_option_of_the_worker_after_the_command_is_refused(self):
+        for line, corrected in (("./job --then next a", "--then next ./job a"), ("cat --reply", "--reply cat"),
+                                ("./job a --once --on-lost kill -- b", "--once --on-lost kill ./job a -- b"),
+                                ("./job --exit-when-idle=1s", "--exit-when-idle=1s ./job")):
+            self.assertEqual(shlex.split(self.correction(line)), corrected.split())
+        self.assert_accepted("-- true --exit-when-empty", "true -- --exit-when-empty", "true --timeout 1s",
+                             "--once true --once", "--shell true --exit-when-empty", "env taskwire worker --stay-open")
 
     def test_an_option_that_has_no_effect_gets_a_warning(self):
-        def warnings(arguments):
-            return self.work("--must-exist", self.queue, *arguments.split(), expect=78)[1]
-        for each in ("true --exit-when-empty --pass-url", "true a --exit-when-idle=1s -- b"):
-            self.assertEqual(warnings(each).count("comes after COMMAND"), 1, each)
-        for each in ("-- true --exit-when-empty", "true -- --exit-when-empty", "true --timeout 1s --once",
-                     "--exit-when-empty true", "--shell true --exit-when-empty", "env taskwire worker --stay-open"):
-            self.assertNotIn("comes after COMMAND", warnings(each), each)
-        for each, count in (("true", 1), ("--batch 2 true", 1), ("--stay-open true", 0), ("", 0)):
-            self.assertEqual(warnings("--prefetch 5 " + each).count("--prefetch has no effect"), count, each)
+        for each, count in (("true", 1), ("--batch 2 true", 1), ("--stay-open true", 0), ("--to-stdout", 0)):
+            _, err = self.worker("--must-exist --prefetch 5 " + each, expect=78)
+            self.assertEqual(err.count("--prefetch has no effect"), count, each)
 
     def test_an_id_that_is_invented_for_a_redelivery_gets_one_warning(self):
         self.declare()

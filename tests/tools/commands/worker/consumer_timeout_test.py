@@ -247,7 +247,7 @@ class Leases(LeaseCase):
 class Minutes(LeaseCase):
     conf = "consumer_timeout = 60000"
     options = ("--ack-deadline", "1m", "--lease", "1m")
-    sleeper = "read s; sleep $s; echo $s"
+    sleeper = "s=$(cat); sleep $s; echo $s"
 
     def setUp(self):
         super().setUp()

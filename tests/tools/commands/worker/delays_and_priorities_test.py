@@ -216,7 +216,7 @@ class Priorities(DelayCase):
         self.given(b"fails", priority=9)
         self.channel.queue_declare(self.failed, durable=True)
         self.channel.queue_declare(self.rung(3_600_000), durable=True, arguments=self.rung_arguments(3_600_000))
-        _, err = self.work("--must-exist", "--retry", "1h", "--once", self.queue, "false")
+        _, err = self.work("--must-exist", "--retry", "1h", "--once", self.queue, "false", expect=75)
         self.until_count(1, self.rung(3_600_000))
         self.assertEqual("topology --priorities" in err, (4, 0) <= self.version < (4, 3), err)
 

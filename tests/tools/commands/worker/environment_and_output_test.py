@@ -42,7 +42,7 @@ class SlowReaders(WorkerCase):
         self.given(b"1", b"2")
         size = 24 * MEBIBYTE
         process = self.start("--exit-when-empty", "-j", "2", self.queue, "--shell",
-                             f"yes | head -c {size}")
+                             f"head -c {size} <(yes)")
         out, peak = self.read_slowly(process, 2 * size)
         rest, _ = self.finish(process, expect=0)
         self.assertTrue(out + rest == b"y\n" * size)
@@ -63,7 +63,7 @@ class SlowReaders(WorkerCase):
     def test_nor_does_it_with_the_output_of_a_task_that_has_failed(self):
         self.given(b"task")
         process = self.start("--drain-timeout", "100ms", "--retry", "none", self.queue, "--shell",
-                             "yes | head -c 300000; exit 1")
+                             "head -c 300000 <(yes); exit 1")
         self.hear(process, "moved to")
         process.send_signal(signal.SIGTERM)
         self.assertEqual(process.wait(timeout=worker_support.PATIENCE_S), 75)

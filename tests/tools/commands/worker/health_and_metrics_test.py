@@ -171,7 +171,7 @@ class Http(HealthCase):
         self.port = int(subprocess.check_output([BROKER_SH, "free-port"]))
         self.given(b"0", b"0", b"1", b"65", b"hold", b"0")
         self.start("--health", str(self.port), "--retry", "1h", self.queue, "--shell",
-                   f"read -r status; [ $status = hold ] || exit $status; {self.gate.shell()}")
+                   f"status=$(cat); [ $status = hold ] || exit $status; {self.gate.shell()}")
         self.gate.await_begun()
         for _ in range(80):
             self.addCleanup(socket.create_connection(("127.0.0.1", self.port)).close)

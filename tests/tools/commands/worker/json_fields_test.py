@@ -10,7 +10,7 @@ class Fields(ResultCase):
     def test_values_stay_data(self):
         marker = self.home / "marker"
         values = ["a 'b' \"c\"", "two\nlines", f"$(touch {marker}) `touch {marker}`; *", "-rf", "{.v}{}", ""]
-        for command in (["printf", r"%s\0", "{.v}"], ["--shell", r'printf "%s\0" "$TASK_FIELD_V"']):
+        for command in (["printf", "--", r"%s\0", "{.v}"], ["--shell", r'printf "%s\0" "$TASK_FIELD_V"']):
             self.publish(*(json.dumps({"v": each}) for each in values))
             out, _ = self.work("--fields", "--exit-when-empty", self.queue, *command)
             self.assertEqual(out.decode().split("\0")[:-1], values)
@@ -27,17 +27,11 @@ class Fields(ResultCase):
         env = {**os.environ, "TASK_FIELD_X": "outer"}
         command = ["sh", "-c", 'echo "$0" "${TASK_FIELD_X-unset}"', "{.v}"]
         self.publish(b'{"v":1}', b'{"v":1}')
-        out, err = self.work("--once", self.queue, *command, env=env)
-        self.assertEqual(out, b"{.v} outer\n")
-        self.assertIn("which need --fields", err)
+        self.assertEqual(self.work("--once", "-I{}", self.queue, *command, env=env)[0], b"{.v} outer\n")
         self.assertEqual(self.work("--once", "--fields", self.queue, *command, env=env)[0], b"1 unset\n")
 
-    def test_quiet_does_not_hide_that_a_task_can_inject_code(self):
-        self.publish(b"a")
-        self.assertIn("inject code", self.work("-q", "--once", self.queue, "sh", "-c", "echo {}")[1])
-
     def test_what_makes_no_sense_is_refused(self):
-        for arguments, text in ((["--fields", "--shell", "echo {.a b}"], '"$TASK_FIELD_A_B"'),
+        for arguments, text in ((["--fields", "--shell", "echo {.a b}"], '"${TASK_FIELD_A_B}"'),
                                 (["--fields", "env", "bash", "-ec", "echo {.a}"], "could inject code"),
                                 (["--fields", "--stay-open", "cat"], "--stay-open"), (["--reply"], "needs a COMMAND"),
                                 (["--then", "q", "--batch", "2", "cat"], "--batch"),

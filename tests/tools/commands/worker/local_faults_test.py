@@ -21,7 +21,7 @@ class StalledReader(WorkerCase):
         self.addCleanup(os.close, reader)
         self.given(b"task")
         process = self.start("--heartbeat", "1s", self.queue, "--shell",
-                             f"echo run >>{runs}; yes x | head -c 200000 >&2", stderr=writer)
+                             f"echo run >>{runs}; head -c 200000 <(yes x) >&2", stderr=writer)
         os.close(writer)
         # More than two heartbeats: the broker would close the connection of a worker stuck in
         # write().

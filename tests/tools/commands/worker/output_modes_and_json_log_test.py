@@ -64,7 +64,7 @@ class Modes(WorkerCase):
         for limit, is_whole in (("16M", True), ("1K", False)):
             self.given(b"a", b"b")
             worker = self.start("-j2", "--max-tasks", "2", "--output", "group", "--group-max", limit, self.queue,
-                                "--shell", f"read -r body; yes $body | head -100000; {gate.shell()}; echo $body")
+                                "--shell", f"body=$(cat); head -100000 <(yes $body); {gate.shell()}; echo $body")
             gate.await_begun(2)
             gate.let_go(2)
             letters = self.finish(worker, 0)[0].replace(b"\n", b"")

@@ -218,7 +218,8 @@ class Batches(SupplyCase):
 
     def test_a_stop_code_acknowledges_no_task_of_a_batch(self):
         self.fill(self.queue, range(10))
-        self.work("--batch", "10", "--batch-wait", "1m", self.queue, "--shell", "read -r first; exit 99", expect=75)
+        self.work("--batch", "10", "--batch-wait", "1m", "--stop-codes", "99", self.queue, "--shell",
+                  "read -r first; exit 99", expect=75)
         self.assertEqual(sorted(self.lines("--batch", "10", "--exit-when-empty", self.queue, *ECHO)),
                          [[self.queue, str(each), "1"] for each in range(10)])
 

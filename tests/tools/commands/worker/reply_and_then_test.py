@@ -77,13 +77,6 @@ class Then(ResultCase):
         self.assertEqual((properties.message_id, properties.headers["k"]), ("own", "v"))
         self.assertGreater(properties.headers["task-not-before"], (properties.timestamp + 3599) * 1000)
 
-    def test_an_option_after_the_command_is_passed_on_with_a_warning(self):
-        for option in ("--then", "--then=next", "--reply"):
-            self.publish(b"task")
-            out, err = self.work("--once", self.queue, "echo", option)
-            self.assertEqual(out.decode(), option + "\n")
-            self.assertIn(f"{option.split('=')[0]} is passed to the command", err)
-
     def test_a_failed_attempt_publishes_nothing(self):
         target = self.other_queue("next")
         self.publish(b"a\n")

@@ -71,7 +71,7 @@ class Ladder(RetryCase):
 
     def test_a_batch_waits_for_the_tasks_of_others_too(self):
         self.given(b"task")
-        self.work("--once", "--retry", "300ms", self.queue, "false")
+        self.work("--once", "--retry", "300ms", self.queue, "false", expect=75)
         out, _ = self.work("--exit-when-empty", "--retry", "300ms", self.queue, "cat")
         self.assertEqual(out, b"task")
 
@@ -177,7 +177,7 @@ class Traps(RetryCase):
         self.channel.confirm_delivery()
         self.channel.queue_declare(self.queue, durable=True, arguments=arguments)
         self.publish(b"task", message_id="m")
-        self.work("--once", "--retry", "300ms", self.queue, "false")
+        self.work("--once", "--retry", "300ms", self.queue, "false", expect=75)
 
     def await_return(self):
         """The broker tries again after three minutes."""

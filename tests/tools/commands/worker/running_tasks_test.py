@@ -412,7 +412,7 @@ class Failures(WorkerCase):
     def test_a_copy_with_large_headers_goes_without_stderr(self):
         """A frame has room only for the task's own headers and the reason."""
         self.given(b"task", headers={"large": "x" * 128_000})
-        self.work("--once", "--retry", "none", self.queue, "--shell", "yes | head -c 4096 >&2; exit 1", expect=1)
+        self.work("--once", "--retry", "none", self.queue, "--shell", "head -c 4096 <(yes) >&2; exit 1", expect=1)
         headers = self.take(self.failed)[1].headers
         self.assertEqual(len(headers["large"]), 128_000)
         self.assertEqual(headers["task-error"], "exit status 1: y")

@@ -225,7 +225,7 @@ class SpecialQueues(SchedulingCase):
                     self.channel.queue_delete(self.queue)
 
     def test_a_single_active_consumer_stays_single_through_a_stop(self):
-        job = f'read -r n; echo begin$n >>{self.ledger}; [ $n != 1 ] || {{ {self.gate.shell()}; }}; ' \
+        job = f'n=$(cat); echo begin$n >>{self.ledger}; [ $n != 1 ] || {{ {self.gate.shell()}; }}; ' \
               f'echo end$n >>{self.ledger}'
         for kind in ({}, QUORUM):
             for queues in ((self.queue,), (*self.both, "-j", "2")):

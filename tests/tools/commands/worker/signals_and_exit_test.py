@@ -127,7 +127,7 @@ class Signals(WorkerCase):
         self.until_count(2)
 
     def test_a_terminated_command_that_exits_with_0_does_not_wait_for_its_reader(self):
-        process = self.begin("--drain-timeout", "100ms", prefix="trap 'exit 0' TERM; yes | head -c 200000; ")
+        process = self.begin("--drain-timeout", "100ms", prefix="trap 'exit 0' TERM; head -c 200000 <(yes); ")
         process.send_signal(signal.SIGTERM)
         self.assertEqual(process.wait(timeout=30), 75)
         process.communicate()
@@ -222,7 +222,7 @@ class Limits(WorkerCase):
 
     def test_the_command_can_stop_the_worker(self):
         self.given(b"1", b"2")
-        out, err = self.work(self.queue, "--shell", "cat; exit 99")
+        out, err = self.work("--stop-codes", "99", self.queue, "--shell", "cat; exit 99")
         self.assertEqual(out, b"1")
         self.assertIn("requested this with exit status 99", err)
         self.until_count(1)

@@ -46,7 +46,7 @@ class Protocol(StayOpenCase):
     def test_a_status_means_what_an_exit_status_means(self):
         self.given(b"3", b"65 bad input", b"99", b"0")
         script = loop('echo "why $body" >&2; echo "task-done $ticket $body"')
-        out, err = self.serve("--retry", "none", *script, expect=1)
+        out, err = self.serve("--retry", "none", "--stop-codes", "99", *script, expect=1)
         self.assertEqual([(each["task-error"], each["task-exit"], each["task-stderr"])
                           for each in (self.failure(), self.failure())],
                          [("exit status 3: why 3", 3, "why 3\n"),

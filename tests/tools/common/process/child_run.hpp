@@ -36,7 +36,7 @@ inline child_spec command(std::vector<std::string> argv) {
 }
 
 inline child_spec shell(std::string line) {
-    return command(shell_command(std::move(line)));
+    return command({"/bin/sh", "-c", std::move(line)});
 }
 
 /// Runs one child to its end; `on_line` may act on it at each line of its output.

@@ -33,7 +33,7 @@ class Listing(ApiCase):
 
     def leave_retry(self, delay):
         self.produce("task")
-        self.work("--once", "--retry", delay, "--jitter", "0", self.queue, "false")
+        self.work("--once", "--retry", delay, "--jitter", "0", self.queue, "false", expect=75)
 
     def start_lease(self, *options):
         """Returns a worker that holds a lease. With several classic queues, it needs one on every RabbitMQ version."""
@@ -76,7 +76,7 @@ class Listing(ApiCase):
     def test_move_purge_and_the_producer_see_an_unusual_retry(self):
         self.produce()
         producer = self.start_with_api("producer", "--wait", "--wait-grace", "1ms", self.queue, "task")
-        self.work("--once", "--reply", "--retry", "77m", self.queue, "false")
+        self.work("--once", "--reply", "--retry", "77m", self.queue, "false", expect=75)
         self.hear(producer, "waiting for the retries")
         self.assertIn(self.rung(77 * 60_000), self.with_api("move", self.queue, self.failed)[1])
         self.assertIn("deleted 1 waiting", self.with_api("purge", "-y", "--waiting", self.queue)[1])

@@ -46,8 +46,7 @@ void check_child_options(const command_line& line, const worker_options& options
             if (line.typed.contains(each))
                 throw usage_error(fmt::format("{} needs --stay-open", each));
         if (options.writes_json && options.runs_commands())
-            throw usage_error("--jsonl is for a worker without a COMMAND, or with --stay-open; see "
-                              "also --log-format");
+            throw usage_error("--jsonl needs --to-stdout or --stay-open; see also --log-format");
         return;
     }
     if (options.command.empty())
@@ -55,7 +54,7 @@ void check_child_options(const command_line& line, const worker_options& options
     if (options.batch_size)
         throw usage_error("--batch cannot be combined with --stay-open, which sends one task at a "
                           "time; use --prefetch for more throughput");
-    if (options.has_no_stdin)
+    if (options.input == stdin_source::empty)
         throw usage_error("--no-stdin cannot be combined with --stay-open, whose child reads its "
                           "tasks from stdin");
     if (options.final_newline)

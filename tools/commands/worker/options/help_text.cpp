@@ -6,7 +6,8 @@ command_help help_text() {
     return {
         .summary = "run a command for each task in a queue",
         .usage = {"[OPTIONS] QUEUE [--] COMMAND [ARG...]", "[OPTIONS] QUEUE --shell LINE",
-                  "[OPTIONS] QUEUE", "[OPTIONS] --queue NAME[:N]... [-- COMMAND [ARG...]]"},
+                  "[OPTIONS] --to-stdout QUEUE",
+                  "[OPTIONS] --queue NAME[:N]... [-- COMMAND [ARG...]]"},
         .examples = {{"taskwire worker mails ./send-mail", "the body is on stdin"},
                      {"taskwire worker -j 4 urls wget {}", "{} is the body; 4 at once"},
                      {"taskwire worker logs --shell 'gzip >$TASK_ID'", "use a shell command"},
@@ -22,8 +23,8 @@ command_help help_text() {
                       "keep two Python processes running, for many short tasks"},
                      {"taskwire worker --queue mails:4 --queue thumbs:2 -- ./work",
                       "serve two queues, with weights"},
-                     {"taskwire worker --exit-when-empty mails > all",
-                      "without a command, print each body as a line"}},
+                     {"taskwire worker --to-stdout --exit-when-empty mails > all",
+                      "print each body as a line"}},
         .description =
             {"The worker starts COMMAND once for each task, with the body on stdin. Options of the "
              "worker must come before COMMAND. If COMMAND exits with status 0, the task is "
@@ -31,14 +32,11 @@ command_help help_text() {
              "after the last attempt. If a worker dies, the broker redelivers its tasks. A task "
              "can therefore run more than once, so make commands idempotent.",
              // NOLINTNEXTLINE(bugprone-suspicious-missing-comma): one paragraph
-             "Without a command, the worker prints each body and acknowledges the task as soon as "
-             "it is written to stdout. If stdout is a pipe and its reader dies, the tasks in the "
-             "pipe are lost. Run the reader as COMMAND instead.",
              "In the arguments of COMMAND, {} is replaced with the body, {file} with the path of a "
              "file that contains the body, {id} with the message id, {attempt} with the attempt "
-             "number, and {slot} with the slot number. The command also gets variables such as "
-             "$TASK_ID and $TASK_ATTEMPT, and all metadata as JSON in $TASK_METADATA. See "
-             "taskwire(7) for the full list.",
+             "number, and {slot} with the slot number. With {} or {file}, the body is not on "
+             "stdin. The command also gets variables such as $TASK_ID and $TASK_ATTEMPT, and all "
+             "metadata as JSON in $TASK_METADATA. See taskwire(7) for the full list.",
              "The stdout of COMMAND is printed, unless --reply sends it to the producer or --then "
              "turns it into further tasks.",
              "INT, TERM or HUP starts a graceful shutdown: the worker takes no more tasks and "
@@ -53,10 +51,11 @@ command_help help_text() {
             {"64", "The command line or the configuration is invalid."},
             {"69", "The broker was unreachable for longer than --reconnect, the connection has "
                    "reached channel_max, or --on-cancel stop has taken effect."},
-            {"75", "Tasks were returned to the queue or may run again, or the worker stopped "
-                   "before its exit condition was met."},
+            {"75", "Tasks were returned to the queue or may run again, the task of --once waits "
+                   "for a retry, or the worker stopped before its exit condition was met."},
             {"77", "The broker refused the login or a permission."},
-            {"78", "The queue is missing or is a stream, or the command cannot be executed."},
+            {"78", "The queue is missing or is a stream, the command cannot be executed, or "
+                   "--shell finds no suitable shell."},
             {"130", "The worker was stopped by INT."},
             {"141", "The reader of stdout has gone away."},
             {"128+N", "The worker was stopped by a second signal with the number N."}}};

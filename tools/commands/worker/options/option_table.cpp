@@ -59,7 +59,8 @@ option_value takes_statuses(scheduling::exit_statuses& out) {
         if (out[each])
             defaults.push_back(each);
     return takes::parsed("LIST", out, parse_exit_statuses,
-                         fmt::format("{}", fmt::join(defaults, ",")), {"none"});
+                         out.none() ? "none" : fmt::format("{}", fmt::join(defaults, ",")),
+                         {"none"});
 }
 
 option_group task_options(worker_options& out, raw_options& raw) {
@@ -67,13 +68,17 @@ option_group task_options(worker_options& out, raw_options& raw) {
         "Tasks",
         {{"-j,--jobs", takes::parsed("N", out.jobs, parse_jobs, std::to_string(out.jobs), {"auto"}),
           "Run up to N commands at once", "auto runs one for each CPU."},
-         {"--shell", takes::text("LINE", raw.shell_line),
-          "Run LINE with /bin/sh instead of a COMMAND"},
-         {"--require-command", takes::nothing(raw.requires_command),
-          "Refuse to start without COMMAND or --shell",
-          "This guards against printing and acknowledging tasks by mistake."},
+         {"--shell", takes::text("LINE", raw.shell_line), "Run LINE with bash instead of a COMMAND",
+          "The line stops at its first failure (errexit and pipefail), except with --stay-open. "
+          "Placeholders are not replaced in it."},
+         {"--to-stdout", takes::nothing(raw.prints_bodies),
+          "Print each body instead of running a COMMAND",
+          "A task is acknowledged as soon as it is written. If stdout is a pipe and its reader "
+          "dies, the tasks in the pipe are lost, so run the reader as COMMAND instead."},
          {"-I,--replace", takes::text_or_empty("STRING", out.body_placeholder),
-          "Placeholder for the body in ARGs", "'' turns all placeholders off."},
+          "Placeholder for the body in ARGs",
+          "'' turns all placeholders off. With any -I, text that resembles a placeholder is passed "
+          "as it is instead of being refused."},
          {"--final-newline", takes::nothing(out.final_newline),
           "End every body with a newline, on stdin and in {file}",
           "By default, only a task that was published as a line gets one, and only on stdin. "
@@ -81,10 +86,10 @@ option_group task_options(worker_options& out, raw_options& raw) {
          {"--no-final-newline", takes::nothing(out.keeps_exact_body),
           "Pass every body byte for byte",
           "Use it if the command hashes, encodes or forwards stdin."},
-         {"--no-stdin", takes::nothing(out.has_no_stdin),
-          "Give the command /dev/null as stdin, as xargs does",
-          "By default the body is on stdin even if it is also in ARGs, and a program such as "
-          "ffmpeg reads it as keystrokes."},
+         {"--stdin", takes::nothing(raw.wants_stdin),
+          "Pass the body on stdin even with {} or {file}", "By default, reading stdin then fails."},
+         {"--no-stdin", takes::nothing(raw.wants_no_stdin), "Give the command an empty stdin",
+          "Use this with --fields for a program that reads keystrokes, such as ffmpeg."},
          {"--pass-url", takes::nothing(raw.passes_url),
           "Give the command the broker's URL in $AMQP_URL",
           "By default the command inherits neither $AMQP_URL nor $TASKWIRE_*."},
@@ -108,13 +113,13 @@ option_group task_options(worker_options& out, raw_options& raw) {
           "instead of being completed."},
          {"-0,--null", takes::nothing(out.null_terminated),
           "End each body with NUL instead of a newline",
-          "This applies without a command, with --batch, and with --stay-open."},
+          "This applies with --to-stdout, --batch and --stay-open."},
          {"--jsonl", takes::nothing(out.writes_json), "Pass each task as a line of JSON",
-          "This applies without a command, and with --stay-open. taskwire producer --jsonl reads "
+          "This applies with --to-stdout, and with --stay-open. taskwire producer --jsonl reads "
           "this format."},
          {"--prefetch", takes::number(out.prefetch_count, {1, 65'535}),
           "Hold up to N tasks in all, running or waiting",
-          "This applies without a command, and with --stay-open, where the default is --jobs. A "
+          "This applies with --to-stdout, and with --stay-open, where the default is --jobs. A "
           "larger value is faster for short tasks, but other workers cannot take the tasks that "
           "wait."}}};
 }
@@ -165,7 +170,7 @@ option_group outage_options(worker_options& out) {
           "What to do when the broker cancels the consumer", "WHAT is retry or stop."}}};
 }
 
-option_group ending_options(worker_options& out, raw_options& raw) {
+option_group ending_options(worker_options& out) {
     return {
         "When to exit",
         {{"--exit-when-empty", takes::nothing(out.exit_when_empty), "Exit when no task is left",
@@ -173,7 +178,8 @@ option_group ending_options(worker_options& out, raw_options& raw) {
          {"--exit-when-idle", takes::time(out.exit_when_idle), "Exit after TIME without a task",
           "The worker does not wait for delayed tasks or pending retries."},
          {"--max-tasks", takes::number(out.task_count_max), "Exit after N tasks"},
-         {"--once", takes::nothing(raw.once), "Exit after one task"},
+         {"--once", takes::nothing(out.runs_once), "Exit after one task",
+          "The status is 75 if the task has failed and waits for a retry."},
          {"--max-time", takes::time(out.time_max), "Shut down gracefully after TIME"},
          {"--drain-timeout", takes::time(out.drain_timeout), "Time limit for a graceful shutdown",
           "Commands that are still running then are terminated, and their tasks are returned to "
@@ -260,9 +266,9 @@ command_table table_of(worker_options& out, raw_options& raw) {
                         .help = help_text(),
                         .groups = {task_options(out, raw), result_options(out), child_options(out),
                                    scheduling_options(out, raw.scheduling), retry_options(out, raw),
-                                   outage_options(out), ending_options(out, raw),
+                                   outage_options(out), ending_options(out),
                                    operation_options(out)},
-                        .only_one = {{"final-newline", "no-final-newline"}},
+                        .only_one = {{"final-newline", "no-final-newline"}, {"stdin", "no-stdin"}},
                         .section = "worker",
                         .operands = "a QUEUE or COMMAND",
                         .ends_with_command = true};

@@ -13,9 +13,10 @@ struct raw_options {
     std::string shell_line;
     std::string failed_queue;
     raw_scheduling scheduling;
-    bool requires_command = false;
+    bool prints_bodies = false;
+    bool wants_stdin = false;
+    bool wants_no_stdin = false;
     bool passes_url = false;
-    bool once = false;
 };
 
 /// The options of `taskwire worker`, which store their values in `out` and `raw`.

@@ -1,16 +1,10 @@
 #include <commands/worker/options/result_options.hpp>
 
-#include <commands/worker/options/command_warnings.hpp>
-#include <commands/worker/runners/task_fields.hpp>
 #include <common/cli/takes.hpp>
 #include <common/units/size.hpp>
 #include <queues/broker/work_queue_name.hpp>
 
 #include <fmt/format.h>
-
-#include <algorithm>
-#include <string_view>
-#include <utility>
 
 namespace taskwire::tools::worker {
 
@@ -24,72 +18,12 @@ void check_fields(const worker_options& options) {
         if (each.starts_with("{.") && each.find('}') == std::string::npos)
             throw usage_error(fmt::format(
                 "'{}' lacks its closing brace; put a name with spaces in quotes", each));
-    const std::vector<std::string> names = find_field_placeholders(shell_line_in(options.command));
-    if (!names.empty()) {
-        throw usage_error(
-            fmt::format(R"({{.{}}} cannot be part of a shell line, because a field could inject )"
-                        R"(code; write "${}" instead)",
-                        names.front(), field_variable(names.front())));
-    }
-}
-
-/// Warns if the command refers to fields although --fields is missing. It is not an error, because
-/// such arguments may be meant literally.
-void warn_of_unread_fields(worker_options& options) {
-    const auto names_field = [](const std::string& argument) {
-        return !find_field_placeholders(argument).empty() ||
-               !find_required_variables(argument).empty();
-    };
-    if (std::ranges::any_of(options.command, names_field))
-        options.shared.warnings.emplace_back(
-            "the command seems to use fields of the body, which need --fields before COMMAND");
 }
 
 std::string parse_reply_timeout(const std::string& text, reply_timeouts& out) {
     std::string fault = parse_positive_duration(text, out.unavailable);
     out.full = out.unavailable;
     return fault;
-}
-
-/// True if the argument contains the placeholder. A match after `$` or `{` does not count, because
-/// `${#}` is shell syntax and `{{.}}` is a Go template.
-bool has_placeholder(std::string_view argument, std::string_view placeholder) {
-    for (std::size_t position = argument.find(placeholder); position != std::string_view::npos;
-         position = argument.find(placeholder, position + 1))
-        if (position == 0 || (argument[position - 1] != '$' && argument[position - 1] != '{'))
-            return true;
-    return false;
-}
-
-void warn_of_parallel_placeholders(worker_options& options) {
-    static constexpr std::pair<std::string_view, std::string_view> equivalents[] = {
-        {"{.}", R"("${1%.*}" in sh -c 'LINE' sh {})"},
-        {"{/}", R"("${1##*/}" in sh -c 'LINE' sh {})"},
-        {"{//}", R"-("$(dirname "$1")" in sh -c 'LINE' sh {})-"},
-        {"{/.}", R"-("$(basename "${1%.*}")" in sh -c 'LINE' sh {})-"},
-        {"{#}", "{id}, or $TASK_ID in a shell line"},
-        {"{%}", "{slot}, or $TASK_SLOT in a shell line"}};
-    for (const auto& [token, equivalent] : equivalents) {
-        const auto uses_placeholder = [placeholder = token](const std::string& argument) {
-            return has_placeholder(argument, placeholder);
-        };
-        if (token != options.body_placeholder &&
-            std::ranges::any_of(options.command, uses_placeholder))
-            options.shared.warnings.push_back(fmt::format(
-                "GNU parallel's {} is not replaced, so every task gets it as it is; use {}", token,
-                equivalent));
-    }
-}
-
-/// A misplaced --then or --reply would go unnoticed, because the tasks still succeed.
-void warn_of_misplaced_option(worker_options& options, std::string_view name) {
-    const auto is_option = [name](std::string_view argument) {
-        return argument.substr(0, argument.find('=')) == name;
-    };
-    if (std::ranges::any_of(options.command, is_option))
-        options.shared.warnings.push_back(fmt::format(
-            "{} is passed to the command; if it is meant for the worker, put it before COMMAND",
-            name));
 }
 
 } // namespace
@@ -127,16 +61,8 @@ option_group result_options(worker_options& out) {
           "Fail a task that prints more for --reply or --then"}}};
 }
 
-void check_result_options(const command_line& line, worker_options& options) {
-    if (!options.reads_fields && options.runner() != runner_kind::stay_open)
-        warn_of_unread_fields(options);
-    if (!options.body_placeholder.empty() || !line.given.contains("--replace"))
-        warn_of_parallel_placeholders(options);
+void check_result_options(const command_line& line, const worker_options& options) {
     const bool chains = !options.next_queue.empty();
-    if (!chains)
-        warn_of_misplaced_option(options, "--then");
-    if (!options.replies)
-        warn_of_misplaced_option(options, "--reply");
     if (!chains && line.typed.contains("--then-format"))
         throw usage_error("--then-format needs --then");
     if (!chains && !options.replies && line.typed.contains("--max-output"))

@@ -9,6 +9,6 @@ namespace taskwire::tools::worker {
 option_group result_options(worker_options& out);
 
 /// *Errors*: throws usage_error.
-void check_result_options(const command_line& line, worker_options& options);
+void check_result_options(const command_line& line, const worker_options& options);
 
 } // namespace taskwire::tools::worker

@@ -1,5 +1,6 @@
 #include <commands/worker/options/scheduling_options.hpp>
 
+#include <commands/worker/runners/substitution.hpp>
 #include <common/cli/option_value.hpp>
 #include <common/cli/takes.hpp>
 #include <common/encoding/text.hpp>
@@ -118,7 +119,7 @@ void check_batch(const worker_options& options) {
         return;
     for (const std::string& argument : options.command) {
         for (const std::string& each : {options.body_placeholder, std::string("{id}")})
-            if (argument.find(each) != std::string::npos)
+            if (has_placeholder(argument, each))
                 throw usage_error(
                     fmt::format("{0} cannot be used with --batch: the bodies are on stdin, or in "
                                 "{{file}}. If {0} is meant for COMMAND, add -I ''",
@@ -360,7 +361,8 @@ scheduling::lifecycle_options make_lifecycle_options(const worker_options& from)
     return {.ends_when_empty = from.exit_when_empty,
             .idle_time_max = from.exit_when_idle,
             .time_max = from.time_max,
-            .drain_time_max = from.drain_timeout};
+            .drain_time_max = from.drain_timeout,
+            .reports_retry = from.runs_once};
 }
 
 } // namespace taskwire::tools::worker

@@ -130,7 +130,7 @@ void command_run::start(const run_request& request) {
     spec.environment = child_environment(environ, variables);
     if (options.reads_fields)
         set_field_variables(fields_, spec.environment);
-    spec.has_no_stdin = options.has_no_stdin;
+    spec.source = options.input;
     spec.metadata = metadata;
     spec.timeout = options.timeout;
     spec.kill_after = options.kill_after;

@@ -8,7 +8,7 @@
 
 namespace taskwire::tools::worker {
 
-/// The runner of a worker without a command. A task is done when its body is written to stdout.
+/// The runner of --to-stdout. A task is done when its body is written to stdout.
 /// *Lifetimes*: it must outlive the run of the event loop.
 /// *Thread safety*: none; everything on the strand.
 class stdout_runner {

@@ -1,10 +1,12 @@
 #include <commands/worker/runners/substitution.hpp>
 
+#include <common/process/shell.hpp>
 #include <common/units/size.hpp>
 
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <charconv>
 #include <span>
 #include <utility>
 
@@ -27,13 +29,12 @@ struct replacement {
 std::string substitute_argument(std::string_view argument,
                                 const std::vector<replacement>& replacements, std::string& out) {
     out.clear();
-    while (!argument.empty()) {
-        const auto found = std::ranges::find_if(replacements, [argument](const replacement& each) {
-            return argument.starts_with(each.placeholder);
+    for (std::size_t position = 0; position < argument.size();) {
+        const auto found = std::ranges::find_if(replacements, [&](const replacement& each) {
+            return is_placeholder_at(argument, position, each.placeholder);
         });
         if (found == replacements.end()) {
-            out += argument.front();
-            argument.remove_prefix(1);
+            out += argument[position++];
             continue;
         }
         if (found->text.find('\0') != std::string_view::npos)
@@ -44,29 +45,61 @@ std::string substitute_argument(std::string_view argument,
                                format_size(replacements.front().text.size()));
         }
         out += found->text;
-        argument.remove_prefix(found->placeholder.size());
+        position += found->placeholder.size();
     }
     return {};
 }
 
+bool is_negative_number(std::string_view text) {
+    double number = 0;
+    const char* const end = text.data() + text.size();
+    return text.find_first_of("0123456789.") == 1 && // -inf and -nan could be options
+           std::from_chars(text.data(), end, number).ptr == end;
+}
+
+/// True if the command could take its argument at `position` as an option.
+bool is_among_options(const std::vector<std::string>& argv, std::size_t position) {
+    const std::vector<std::size_t> lines = find_shell_lines(argv);
+    return std::ranges::count(std::span(argv).first(position), "--") == 0 &&
+           (lines.empty() || position <= lines.back());
+}
+
+bool is_in_arguments(const std::vector<std::string>& argv, std::string_view placeholder) {
+    return !argv.empty() && std::any_of(argv.begin() + 1, argv.end(), [&](const std::string& each) {
+        return has_placeholder(each, placeholder);
+    });
+}
+
 } // namespace
 
+bool is_placeholder_at(std::string_view text, std::size_t position, std::string_view placeholder) {
+    const bool may_be_variable =
+        placeholder.starts_with('{') && placeholder != "{}" && !placeholder.starts_with("{.");
+    return !placeholder.empty() && text.substr(position).starts_with(placeholder) &&
+           !(may_be_variable && text.substr(0, position).ends_with('$'));
+}
+
+bool has_placeholder(std::string_view text, std::string_view placeholder) {
+    for (std::size_t position = 0; position < text.size(); ++position)
+        if (is_placeholder_at(text, position, placeholder))
+            return true;
+    return false;
+}
+
+bool passes_body(const std::vector<std::string>& argv, std::string_view body_placeholder) {
+    return is_in_arguments(argv, body_placeholder) || wants_file(argv, body_placeholder);
+}
+
 bool wants_file(const std::vector<std::string>& argv, std::string_view body_placeholder) {
-    return !body_placeholder.empty() &&
-           std::any_of(argv.begin(), argv.end(), [](const std::string& argument) {
-               return argument.find(file_placeholder) != std::string::npos;
-           });
+    return !body_placeholder.empty() && is_in_arguments(argv, file_placeholder);
 }
 
 std::optional<std::string_view> find_task_placeholder(const std::vector<std::string>& argv,
                                                       std::string_view body_placeholder) {
-    if (body_placeholder.empty() || argv.empty())
-        return std::nullopt;
     for (const std::string_view each :
          {body_placeholder, file_placeholder, id_placeholder, attempt_placeholder})
-        for (const std::string& argument : std::span(argv).subspan(1))
-            if (argument.find(each) != std::string::npos)
-                return each;
+        if (!body_placeholder.empty() && is_in_arguments(argv, each))
+            return each;
     return std::nullopt;
 }
 
@@ -90,6 +123,12 @@ std::string substitute(const std::vector<std::string>& argv, std::string_view bo
         std::string error = substitute_argument(argv[at], replacements, result[at]);
         if (!error.empty())
             return error;
+        if (result[at].starts_with('-') && !argv[at].starts_with('-') &&
+            !is_negative_number(result[at]) && is_among_options(argv, at)) {
+            return fmt::format("{0} starts with a dash, so the command could take it as an option; "
+                               "write -- {0}, or ./{0} for a file",
+                               argv[at]);
+        }
     }
     out = std::move(result);
     return {};

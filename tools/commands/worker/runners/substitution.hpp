@@ -21,12 +21,22 @@ struct placeholder_values {
     std::span<const std::pair<std::string, std::string>> fields = {};
 };
 
+/// True if `placeholder` starts at that position of `text`. `${id}` is a shell's variable instead.
+bool is_placeholder_at(std::string_view text, std::size_t position, std::string_view placeholder);
+
+/// True if it starts anywhere in `text`.
+bool has_placeholder(std::string_view text, std::string_view placeholder);
+
+/// True if an argument gets the body, or a file with it.
+bool passes_body(const std::vector<std::string>& argv, std::string_view body_placeholder);
+
 /// True if substitute() will need the path of a file.
 bool wants_file(const std::vector<std::string>& argv, std::string_view body_placeholder);
 
 /// Replaces placeholders in every argument but the first, which is the command: a task must not
 /// choose what is executed. `body_placeholder` stands for the body; if it is "", nothing is
-/// replaced. Other braces stay, and inserted text is not searched again.
+/// replaced. Other braces stay, and inserted text is not searched again. An argument must not get a
+/// leading dash, unless it is a number, or follows `--` or the LINE of `sh -c`.
 /// *Errors*: returns what is wrong, "" if nothing is; `out` is then assigned.
 std::string substitute(const std::vector<std::string>& argv, std::string_view body_placeholder,
                        const placeholder_values& values, std::vector<std::string>& out);

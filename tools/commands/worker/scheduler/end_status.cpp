@@ -15,6 +15,8 @@ void end_status::on_event(const task_event& event, const scheduler& tasks) {
     const task_outcome outcome = event.end.outcome;
     if (has_goal_ && outcome == task_outcome::failed)
         has_failed_ = true;
+    if (outcome == task_outcome::retried)
+        has_retried_ = true;
     const bool is_left =
         outcome == task_outcome::redelivered || outcome == task_outcome::handed_back;
     if (is_left && tasks.is_draining()) // this worker will not finish it
@@ -35,6 +37,8 @@ int end_status::value(const scheduler& tasks) const {
         return *by_signal_;
     if (error_)
         return *error_;
+    if (reports_retry_ && has_retried_)
+        return status_try_later;
     if (has_goal_ && is_signalled_ && !is_end_reached_ && !tasks.is_count_reached())
         return status_try_later;
     return has_failed_ || tasks.is_any_breaker_open() ? EXIT_FAILURE : EXIT_SUCCESS;

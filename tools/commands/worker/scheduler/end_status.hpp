@@ -14,8 +14,10 @@ class scheduler;
 /// *Thread safety*: none.
 class end_status {
   public:
-    /// `has_goal`: the worker is meant to exit by itself.
-    explicit end_status(bool has_goal) : has_goal_(has_goal) {}
+    /// `has_goal`: the worker is meant to exit by itself. `reports_retry`: a task that waits for a
+    /// retry means that the end was not reached.
+    end_status(bool has_goal, bool reports_retry)
+        : has_goal_(has_goal), reports_retry_(reports_retry) {}
 
     void on_event(const task_event& event, const scheduler& tasks);
     /// Returns true if it is the first error.
@@ -34,6 +36,8 @@ class end_status {
     std::optional<int> by_signal_;
     std::optional<int> error_;
     bool has_goal_;
+    bool reports_retry_;
+    bool has_retried_ = false;
     bool is_signalled_ = false;
     bool is_end_reached_ = false;
     bool has_failed_ = false;

@@ -34,7 +34,7 @@ bool take_due(time_point& deadline, time_point now) {
 lifecycle::lifecycle(scheduler& tasks, const lifecycle_options& options, time_point now)
     : tasks_(tasks),
       options_(options),
-      status_(has_goal(options, tasks.options())),
+      status_(has_goal(options, tasks.options()), options.reports_retry),
       idle_(options.ends_when_empty, options.idle_time_max),
       time_over_at_(start_deadline(options, now)),
       flush_at_(options.time_max ? time_over_at_ - flush_lead : never) {}

@@ -20,6 +20,8 @@ struct lifecycle_options {
     std::optional<std::chrono::milliseconds> time_max = {};
     /// From the start of a drain until the remaining runs are terminated.
     std::optional<std::chrono::milliseconds> drain_time_max = {};
+    /// A task that waits for a retry makes the exit status 75.
+    bool reports_retry = false;
 };
 
 enum class lifecycle_event_kind {

@@ -1,6 +1,5 @@
 #include "tools/support/scoped_environment.hpp"
 
-#include <commands/worker/options/command_warnings.hpp>
 #include <commands/worker/options/options.hpp>
 #include <commands/worker/options/scheduling_options.hpp>
 
@@ -14,7 +13,9 @@ namespace taskwire::tools::worker {
 
 namespace {
 
+/// Like `complaint`, it takes a line without a command as one with --to-stdout.
 worker_options parse(const std::vector<std::string>& arguments) {
+    const scoped_environment to_stdout("TASKWIRE_TO_STDOUT", "true");
     worker_options options;
     const auto text = parse_worker_options(arguments, options);
     CHECK_FALSE(text.has_value());
@@ -22,6 +23,7 @@ worker_options parse(const std::vector<std::string>& arguments) {
 }
 
 std::string complaint(const std::vector<std::string>& arguments) {
+    const scoped_environment to_stdout("TASKWIRE_TO_STDOUT", "true");
     worker_options options;
     try {
         parse_worker_options(arguments, options);
@@ -52,8 +54,8 @@ TEST_SUITE("worker options") {
         CHECK(timeouts.unavailable == std::chrono::minutes{5});
     }
 
-    TEST_CASE("a queue alone: bodies to stdout") {
-        const auto options = parse({"mails"});
+    TEST_CASE("the defaults with --to-stdout") {
+        const auto options = parse({"--to-stdout", "mails"});
         CHECK(options.queues.at(0).name == "mails");
         CHECK(options.command.empty());
         CHECK(options.jobs == 1);
@@ -61,8 +63,7 @@ TEST_SUITE("worker options") {
         CHECK(options.queues.at(0).failed == "mails.failed");
         CHECK(options.kill_after == std::chrono::seconds{10});
         CHECK(options.timeout == std::chrono::seconds{0});
-        CHECK(options.stop_codes.count() == 1);
-        CHECK(options.stop_codes[99]);
+        CHECK(options.stop_codes.none());
         CHECK(options.retries.attempt_limit() == 6);
     }
 
@@ -146,29 +147,10 @@ TEST_SUITE("worker options") {
 
     TEST_CASE("a line of shell") {
         const auto options = parse({"q", "--shell", "cat | wc"});
-        CHECK(options.command == words{"/bin/sh", "-c", "cat | wc"});
+        CHECK(options.command.back() == "cat | wc");
         CHECK(options.body_placeholder.empty());
         CHECK(complaint({"q", "--shell", "cat", "wc"}) ==
               "unexpected argument 'wc'; --shell already gives the command");
-    }
-
-    TEST_CASE("a placeholder in a line of shell is pointed out, unless it is another's") {
-        const auto warnings = [](const std::string& line) {
-            return parse({"q", "--shell", line}).shared.warnings.size();
-        };
-        CHECK(warnings("convert {} out.png") == 1);
-        CHECK(warnings("convert {file} out.png") == 1);
-        CHECK(warnings("file=$(mktemp); cat > ${file}") == 0);
-        CHECK(parse({"q", "-I", "", "--shell", "find -exec rm {} +"}).shared.warnings.empty());
-        CHECK(parse({"q", "cmd", "{}"}).shared.warnings.empty());
-    }
-
-    TEST_CASE("the body in the line of sh -c gets a warning, but not as its argument") {
-        CHECK(command_warnings(parse({"q", "sh", "-c", "echo {}"})).at(0).find("inject code") !=
-              std::string::npos);
-        CHECK_FALSE(
-            command_warnings(parse({"-I", "%", "q", "env", "bash", "-ec", "echo %"})).empty());
-        CHECK(command_warnings(parse({"q", "sh", "-c", "echo \"$1\" >{id}", "sh", "{}"})).empty());
     }
 
     TEST_CASE("the placeholder of the body") {
@@ -330,27 +312,8 @@ TEST_SUITE("the supply of tasks") {
         CHECK(parse({"--instance=a", "--drain-timeout=1h"}).drain_timeout == std::chrono::hours{1});
     }
 
-    TEST_CASE("--require-command takes either kind of command") {
-        CHECK(complaint({"--require-command", "q"}).starts_with("a command is required"));
-        CHECK(complaint({"--require-command", "q", "cmd"}) == "none");
-        CHECK(complaint({"--require-command", "q", "--shell", "cmd"}) == "none");
-    }
-
     TEST_CASE("a URL is no command") {
         CHECK(complaint({"q", "amqp://me:secret@host"}) == "a URL needs --url before it");
-    }
-
-    TEST_CASE("placeholders of GNU parallel get a warning") {
-        for (const std::string each : {"{.}", "{/}", "{//}", "{/.}", "{#}", "{%}"}) {
-            const auto warnings = parse({"q", "cp", "{}", each + ".bak"}).shared.warnings;
-            REQUIRE(warnings.size() == 1);
-            CHECK(warnings.front().starts_with("GNU parallel's " + each + " is not replaced"));
-            CHECK(parse({"--fields", "q", "touch", each}).shared.warnings.size() == 1);
-            CHECK(parse({"q", "--shell", "touch " + each}).shared.warnings.size() == 1);
-            CHECK(parse({"-I", each, "q", "touch", each}).shared.warnings.empty());
-            CHECK(parse({"-I", "", "q", "touch", each}).shared.warnings.empty());
-        }
-        CHECK(parse({"q", "--shell", "echo ${#} {{.}}"}).shared.warnings.empty());
     }
 
     TEST_CASE("a rate is a count and a time") {

@@ -28,7 +28,7 @@ TEST_CASE("placeholders in arguments") {
     CHECK(substituted({"cmd", "{}", "--to={id}", "{attempt}/{slot}", "{file}", "{}{}"}, values) ==
           list{"cmd", "bo dy;rm", "--to=42", "3/8", "/tmp/x", "bo dy;rmbo dy;rm"});
     CHECK(substituted({"cmd", "", "{", "}", "{x}", "{ }", "${id}", "{{}}", "{id"}, values) ==
-          list{"cmd", "", "{", "}", "{x}", "{ }", "$42", "{bo dy;rm}", "{id"});
+          list{"cmd", "", "{", "}", "{x}", "{ }", "${id}", "{bo dy;rm}", "{id"});
     CHECK(substituted({}, values) == list{});
 }
 
@@ -45,6 +45,7 @@ TEST_CASE("a file is written only for who names it") {
     CHECK(wants_file({"cmd", "--in={file}"}, "{}"));
     CHECK_FALSE(wants_file({"cmd", "{}"}, "{}"));
     CHECK_FALSE(wants_file({"cmd", "{file}"}, ""));
+    CHECK_FALSE(wants_file({"sh", "-c", "file=$1; gzip ${file}"}, "{}"));
 }
 
 TEST_CASE("a task does not choose the command") {
@@ -68,4 +69,24 @@ TEST_CASE("what an argument cannot hold") {
           "or {file}");
     CHECK_FALSE(substitute({"cmd", "-{}"}, "{}", {.body = most}, out).empty());
     CHECK(out == list{"untouched"});
+}
+
+TEST_CASE("a task must not give an argument a leading dash") {
+    const auto is_unfit = [](const list& argv, std::string_view text) {
+        const std::vector<std::pair<std::string, std::string>> fields{{"{.a}", std::string(text)}};
+        list out;
+        return !substitute(argv, "{}", {.body = text, .fields = fields}, out).empty();
+    };
+    for (const char* text : {"--help", "-v", "-", "--", "-1x", "-inf", "-.", "-1e", "- a"})
+        CHECK_MESSAGE(is_unfit({"gzip", "{}"}, text), text);
+    for (const char* text : {"-1", "-0.5", "-.5", "-1e-3", "a-b", ""})
+        CHECK_MESSAGE(!is_unfit({"gzip", "{}"}, text), text);
+    for (const list& argv :
+         {list{"gzip", "{.a}"}, list{"mv", "a", "{}.bak"}, list{"a", "{}", "--"}, list{"sh", "{}"},
+          list{"sh", "-c", "{}"}, list{"sh", "script", "-c", "a", "{}"}})
+        CHECK_MESSAGE(is_unfit(argv, "-v"), argv.at(1));
+    for (const list& argv : {list{"gzip", "--", "a", "{}"}, list{"gzip", "./{}"},
+                             list{"a", "--name={}"}, list{"env", "sh", "-ec", "a", "sh", "{.a}"}})
+        CHECK_MESSAGE(!is_unfit(argv, "-v"), argv.at(1));
+    CHECK(is_unfit({"a", "{}-v"}, ""));
 }

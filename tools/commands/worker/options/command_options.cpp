@@ -1,0 +1,136 @@
+#include <commands/worker/options/command_options.hpp>
+
+#include <commands/worker/options/placeholder_checks.hpp>
+#include <commands/worker/runners/substitution.hpp>
+#include <common/cli/shell_word.hpp>
+#include <common/process/shell.hpp>
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <sstream>
+
+namespace taskwire::tools::worker {
+
+namespace {
+
+/// Other programs hardly use these names, whereas COMMAND may have its own --timeout or --jobs.
+constexpr std::string_view distinctive_options =
+    " --ack-deadline --batch-wait --child-max-memory --child-max-tasks --exit-when-empty"
+    " --exit-when-idle --fail-codes --failed-queue --final-newline --max-crashes"
+    " --no-final-newline --no-roll-call --on-lost --once --ordinary-queues --pass-url"
+    " --pause-check --reply --share-stderr --shared-burst --shared-jobs --shared-limit"
+    " --shared-rate --stay-open --stop-codes --then ";
+
+[[noreturn]] void refuse_missing_command(const worker_options& options) {
+    const std::string& config = options.shared.config;
+    throw usage_error(fmt::format(
+        "a command is required: {}. To print the bodies instead, add --to-stdout; a pipe loses "
+        "them if its reader dies",
+        config.empty()
+            ? "give COMMAND after the queue, or --shell LINE"
+            : fmt::format("add `shell = LINE` to {}, before the first section or under [worker]",
+                          config)));
+}
+
+/// The line of a long-lived child reports failures in its answers, and must survive them.
+void use_shell(const std::string& line, worker_options& options) {
+    options.command = choose_shell(shell_candidates(!options.stays_open));
+    if (options.command.empty())
+        throw usage_error("--shell needs bash 4.4 or later, or a /bin/sh that has pipefail; "
+                          "install bash, or give a COMMAND such as: sh -ec LINE",
+                          exit_code::configuration);
+    options.command.push_back(line);
+    options.body_placeholder.clear(); // a body could be code
+}
+
+/// ffmpeg reads keystrokes from stdin, unless stdin is redirected or is one of its inputs.
+bool ffmpeg_reads_keys(const std::vector<std::string>& command) {
+    const std::string text = fmt::format("{}", fmt::join(command, " "));
+    std::istringstream stream(text);
+    std::vector<std::string> words;
+    for (std::string word; stream >> word;)
+        if (!words.empty() || word == "ffmpeg" || word.ends_with("/ffmpeg"))
+            words.push_back(word);
+    const auto names_stdin = [](const std::string& option, const std::string& input) {
+        return option == "-i" && (input == "-" || input.find("/dev/stdin") != std::string::npos ||
+                                  input.find("pipe:") != std::string::npos);
+    };
+    return text.find('<') == std::string::npos && std::ranges::count(words, "-i") > 0 &&
+           std::ranges::count(words, "-nostdin") == 0 &&
+           std::ranges::adjacent_find(words, names_stdin) == words.end();
+}
+
+void choose_stdin(const raw_options& raw, worker_options& options) {
+    if (raw.wants_stdin && raw.wants_no_stdin)
+        throw usage_error("--stdin and --no-stdin cannot be combined");
+    if (raw.wants_no_stdin)
+        options.input = stdin_source::empty;
+    if (raw.wants_stdin || options.runner() != runner_kind::process)
+        return;
+    if (raw.wants_no_stdin) {
+        if (options.batch_size && !wants_file(options.command, options.body_placeholder))
+            throw usage_error(
+                "--batch with --no-stdin needs {file}, or the command would not get the bodies");
+    } else if (passes_body(options.command, options.body_placeholder)) {
+        options.input = stdin_source::unreadable;
+    } else if (ffmpeg_reads_keys(options.command) &&
+               // A shell line that has no fields reads the body itself, as in `-i "$(cat)"`.
+               (options.reads_fields || find_shell_lines(options.command).empty())) {
+        throw usage_error("ffmpeg would read the body on stdin as keystrokes, and could stop early "
+                          "with status 0; write ffmpeg -nostdin, or give the worker --no-stdin");
+    }
+}
+
+} // namespace
+
+void refuse_late_options(const std::vector<std::string>& arguments, const command_table& table,
+                         const command_line& line, const worker_options& options) {
+    std::vector<std::string> late;
+    std::vector<std::string> command;
+    auto word = arguments.end() - std::ssize(options.command);
+    for (const auto dashes = std::ranges::find(arguments, "--"); word < dashes; ++word) {
+        if (word->substr(word->rfind('/') + 1) == "taskwire")
+            break; // the remaining options belong to that nested command
+        const std::string name = word->substr(0, word->find('='));
+        const option* const row = table.find(name);
+        const bool is_late = row != nullptr && !line.typed.contains(name) &&
+                             distinctive_options.find(' ' + name + ' ') != std::string_view::npos;
+        (is_late ? late : command).push_back(*word);
+        if (is_late && name == *word && !row->is_flag() && word + 1 < dashes)
+            late.push_back(*++word);
+    }
+    if (late.empty())
+        return;
+    command.insert(command.end(), word, arguments.end());
+    throw usage_error(fmt::format("{} comes after COMMAND, so '{}' would get it. If that is "
+                                  "intended, put -- before COMMAND. Otherwise write: {} {}",
+                                  late.front(), options.command.front(), shell_words(late),
+                                  shell_words(command)));
+}
+
+void complete_command(const raw_options& raw, const command_line& line, worker_options& options) {
+    const bool has_shell_line = line.given.contains("--shell");
+    const bool is_replace_given = line.given.contains("--replace");
+    if (options.command.empty() && !has_shell_line) {
+        if (!raw.prints_bodies)
+            refuse_missing_command(options);
+        warn_if_typed(line, {"--stdin", "--no-stdin"}, "with --to-stdout", options.shared.warnings);
+    } else if (raw.prints_bodies && line.typed.contains("--to-stdout")) {
+        throw usage_error("--to-stdout prints the bodies instead of running a command; remove it, "
+                          "or remove COMMAND or --shell");
+    } else if (options.command.empty()) {
+        check_shell_placeholders(raw.shell_line, options, is_replace_given);
+        use_shell(raw.shell_line, options);
+    } else if (has_shell_line) {
+        throw usage_error(fmt::format("unexpected argument '{}'; --shell already gives the command",
+                                      options.command.front()));
+    } else if (options.command.front().empty()) {
+        throw usage_error("COMMAND is empty");
+    } else {
+        check_command_placeholders(options, is_replace_given);
+    }
+    choose_stdin(raw, options);
+}
+
+} // namespace taskwire::tools::worker

@@ -1,0 +1,20 @@
+#pragma once
+
+#include <commands/worker/options/option_table.hpp>
+#include <common/cli/command_line.hpp>
+
+#include <string>
+#include <vector>
+
+/// *Errors*: these functions throw usage_error.
+namespace taskwire::tools::worker {
+
+/// Refuses a distinctive option of the worker among the arguments of COMMAND, unless `--` precedes.
+void refuse_late_options(const std::vector<std::string>& arguments, const command_table& table,
+                         const command_line& line, const worker_options& options);
+
+/// Decides what runs a task (COMMAND, --shell or --to-stdout) and what it gets on stdin. Refuses a
+/// command that could succeed without doing its work.
+void complete_command(const raw_options& raw, const command_line& line, worker_options& options);
+
+} // namespace taskwire::tools::worker
