@@ -212,10 +212,9 @@ std::string check_weekday_numbers(const std::string& expression) {
         return {};
     std::string as_cron = expression;
     std::ranges::replace(as_cron, '?', '*');
-    return fmt::format(
-        "day of week: '{}' is ambiguous beside '?'; write '{}' if 1 is Sunday, as in "
-        "Quartz, or '{}' if 1 is Monday",
-        weekdays, named, as_cron);
+    return fmt::format("day of week: '{}' is ambiguous beside '?'; write '{}' if 1 is Sunday, as "
+                       "in Quartz, or '{}' if 1 is Monday",
+                       weekdays, named, as_cron);
 }
 
 recurrence take_recurrence(std::string_view& text, const zone& local) {

@@ -89,7 +89,7 @@ class driver {
     publisher publisher_;
     std::map<std::string, lane> lanes_; // by queue
     clock_tracker clock_;
-    std::string alarm_; // why the broker blocks publishers; "" if it does not
+    std::string alarm_;         // why the broker blocks publishers; "" if it does not
     std::string skipped_entry_; // why one is skipped; "" if none is
     alarm_clock timer_;
     end_signals stop_signals_;

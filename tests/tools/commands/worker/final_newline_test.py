@@ -35,8 +35,9 @@ class Lines(AdminCase):
         file.write_text("a")
         for arguments, text, expected in (
                 (["a"], "", b"a\n"), (["a\n"], "", b"a\n"), (["--csv"], "k\na\n", b'{"k":"a"}\n'),
-                (["--records"], '["a"]', b"a\n"), (["--jsonl"], '{"body":"a","headers":{"taskwire-line":true}}', b"a\n"),
-                (["--jsonl"], '{"body":"a"}', b"a"), (["-w"], "a", b"a"), (["-w", "a"], "", b"a"), (["-0"], "a\0", b"a"),
+                (["--records"], '["a"]', b"a\n"), (["--jsonl"], '{"body":"a"}', b"a"),
+                (["--jsonl"], '{"body":"a","headers":{"taskwire-line":true}}', b"a\n"),
+                (["-w"], "a", b"a"), (["-w", "a"], "", b"a"), (["-0"], "a\0", b"a"),
                 (["-d", r"\n"], "a\n", b"a"), (["-f", file], "", b"a")):
             with self.subTest(arguments):
                 self.taskwire("producer", self.queue, *arguments, input=text)
@@ -61,8 +62,9 @@ class Lines(AdminCase):
     def test_only_stdin_changes(self):
         self.produce("a", "b", "c", "d")
         self.assertEqual(self.take()[2], b"a")
-        out, _ = self.work("--once", self.queue, "sh", "-c", 'echo "<$1>$TASK_BODY_SIZE"; cat "$2"; env', "sh", "{}", "{file}")
-        self.assertTrue(out.startswith(b"<b>1\nb") and not out.startswith(b"<b>1\nb\n"), out)
+        line = 'echo "<$1>$TASK_BODY_SIZE"; cat "$2"; echo .; env'
+        out, _ = self.work("--once", self.queue, "sh", "-c", line, "sh", "{}", "{file}")
+        self.assertRegex(out, rb"^<b>1\nb\.")
         self.assertNotRegex(out, b"(?i)taskwire.line")
         handler = 'read -r request; echo "$request"; echo "task-done $(echo "$request" | cut -d\\" -f4) 0"; cat'
         out, _ = self.work("--once", "--stay-open", "--jsonl", self.queue, "sh", "-c", handler)

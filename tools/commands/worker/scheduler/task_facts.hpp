@@ -25,7 +25,7 @@ struct task_facts {
     /// It came to a consumer that wants an unlimited timeout; basic.get cannot ask for one.
     bool extends_timeout = true;
     bool is_from_classic_queue = false; // whose consumers cannot ask either
-    bool is_cancelled = false; // by an operator
+    bool is_cancelled = false;          // by an operator
 };
 
 /// Names a task that the scheduler no longer holds.
