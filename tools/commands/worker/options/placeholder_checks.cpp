@@ -78,7 +78,7 @@ std::string corrected_line(std::string_view line, const equivalents& replacement
     const bool is_shell_line = options.command.empty();
     throw usage_error(fmt::format(
         "{}. If it is meant as text, add -I {}. Otherwise {}", problem, is_shell_line ? "''" : "{}",
-        options.stays_open ? "remove it: with --stay-open, tasks come on stdin" : remedy));
+        options.stays_open ? "read tasks from stdin, and the slot from $TASK_SLOT" : remedy));
 }
 
 void refuse_unread_fields(std::string_view text, equivalents fields,
@@ -130,12 +130,11 @@ void refuse_text_after_c(const std::string& argument, const worker_options& opti
     const equivalents found = task_text_in(argument, "", options);
     if (!found.empty() &&
         corrected_line(argument, found).find_first_of(" \t\n") != std::string::npos)
-        throw usage_error(fmt::format("{0} cannot be part of the argument after -c, because a task "
-                                      "could inject code; pass it "
-                                      "on stdin, or as an argument of its own. If that argument is "
-                                      "not code, move -c or write "
-                                      "its long name. If {0} is meant as text, add -I ''",
-                                      found.front().placeholder));
+        throw usage_error(fmt::format(
+            "{0} cannot be part of the argument after -c, because a task could inject code; pass "
+            "it on stdin, or as an argument of its own. If that argument is not code, move -c or "
+            "write its long name. If {0} is meant as text, add -I ''",
+            found.front().placeholder));
 }
 
 } // namespace
