@@ -156,6 +156,26 @@ TEST_SUITE("contract") {
         }
     }
 
+    TEST_CASE("a close that waits for a copy costs unseen messages no attempt <loop>") {
+        if (!has_free_requeue(either_broker{}.options()))
+            return;
+        message_ledger ledger{{}, 1'000, {{"x-delivery-limit", 0}}};
+        auto options = ledger.program_options();
+        options.connect.on_log = [](auto...) {};
+        loop_client program{options, {.on_throw = on_throw::requeue}};
+        program.request(ledger.declaration());
+        program.consume(ledger.queue(), {.prefetch_count = 1'000}, [&](const delivery& job) {
+            ledger.note_handled(job);
+            if (job.body() == "0")
+                throw permanent_error{"the order is empty"};
+            program.ack(job);
+            program.close();
+        });
+        program.run_for(patience);
+        ledger.declared.push_back(ledger.queue() + ".failed");
+        CHECK(ledger.judge().empty());
+    }
+
     TEST_CASE_TEMPLATE("a standby takes over in order", Api, asio_api, blocking_api, loop_api) {
         if (!has_free_requeue(either_broker{}.options()))
             return;

@@ -82,6 +82,8 @@ void loop_consumers::follow_channel(entry& consumer) {
 /// batch.
 void loop_consumers::hand_over(entry& consumer, delivery message) {
     record_origin(message.channel());
+    if (is_stopped_) // the loop will skip it, and the close may still be waiting for copies
+        consumer.core->set_last_seen_tag(consumer.last_seen_tag);
     auto job = [this, &consumer, message = std::move(message)]() mutable {
         call_program(consumer, std::move(message));
     };
