@@ -295,7 +295,7 @@ TEST_CASE_FIXTURE(with_work_queue, "a pending call can be awaited for a while, a
     const auto call = tasks.start_call("");
     const auto task = take();
     CHECK_FALSE(call.wait_for(1ms));
-    auto waiting_for_room = aside([&] { return tasks.start_submit(""); });
+    auto waiting_for_room = aside([&] { return tasks.start_call(""); });
     CHECK(waiting_for_room.wait_for(10ms) == std::future_status::timeout);
     SUBCASE("before its result") {
         call.cancel();
@@ -307,7 +307,7 @@ TEST_CASE_FIXTURE(with_work_queue, "a pending call can be awaited for a while, a
         call.cancel();
         CHECK(call.get().output() == "done");
     }
-    CHECK_NOTHROW(waiting_for_room.get().get());
+    CHECK_NOTHROW(waiting_for_room.get().cancel());
 }
 
 TEST_CASE_FIXTURE(with_work_queue, "a work queue bounds its tasks and their bytes") {

@@ -1,8 +1,6 @@
 #include <atomic>
 #include <future>
 
-#include <lib/blocking/captured_stderr.hpp>
-
 #include "ledger.hpp"
 
 /// Settlements, pauses, and the warnings of a consumer.
@@ -136,30 +134,6 @@ TEST_SUITE("contract") {
             CHECK(next_of(program).body() == body);
         program.close();
         ledger.judge();
-    }
-
-    TEST_CASE_TEMPLATE("a message near the delivery limit is reported once", Api, asio_api,
-                       blocking_api, loop_api) {
-        const auto fail_often = [](int failure_count, const table& arguments, bool has_log) {
-            std::atomic<int> logged_count = 0;
-            message_ledger ledger{{}, 1, arguments};
-            const captured_stderr output;
-            const auto options = ledger.program_options();
-            {
-                Api program{has_log ? counting(options, "delivery limit", logged_count) : options};
-                ledger.declare_and_consume(program);
-                for (int count = 0; count < failure_count; ++count)
-                    program.reject(next_of(program), true);
-                handle(program, ledger, next_of(program));
-                program.close();
-            }
-            return std::to_string(logged_count) + " logged, " +
-                   std::to_string(std::ranges::count(output.text(), '\n')) + " printed";
-        };
-        CHECK(fail_often(14, {}, false) == "0 logged, 0 printed");
-        CHECK(fail_often(18, {}, false) == "0 logged, 1 printed");
-        CHECK(fail_often(18, {}, true) == "1 logged, 0 printed");
-        CHECK(fail_often(18, {{"x-delivery-limit", 100}}, false) == "0 logged, 0 printed");
     }
 
     TEST_CASE("a close that costs an unseen redelivered message an attempt warns once <blocking>") {

@@ -1,5 +1,5 @@
-// The part of consumer_core that reports what no call would: a message that its queue may soon
-// discard, and a consumer that waits in vain.
+// The part of consumer_core that reports what no call would: a close that costs unseen messages
+// an attempt, and a consumer that waits in vain.
 #include <taskwire/detail/consuming/consumer_core.hpp>
 
 #include <taskwire/detail/session/channel_core.hpp>

@@ -280,8 +280,7 @@ class Failures(WorkerCase):
             self.until_count(1)
             self.channel.basic_reject(self.channel.basic_get(self.queue)[0].delivery_tag)
         self.until_count(1)
-        _, err = self.work("--once", self.queue, "true", expect=1)
-        self.assertIn("failed: crash: 20 runs", err)
+        self.work("--once", "--retry", "none", self.queue, "false", expect=1)
         self.assertEqual((self.count(), self.count(self.failed)), (0, 1))
 
     def test_a_count_that_another_queue_made_is_no_crash(self):
