@@ -22,7 +22,8 @@ class loop_program {
                             .attempts_max = life.handler.attempts_max}) {}
 
     void declare(const spec::queue::declare& method) { client_.request(method); }
-    /// Waits until the consumer is subscribed, which the reply to a later request shows.
+    /// Waits until the consumer is subscribed, which a delivery or the reply to a later request
+    /// shows. After a delivery, a planned cut may still fail that request.
     void start(std::string_view queue, const consumer_options& options) {
         consumer_ = client_.consume(queue, options, [this](const delivery& message) {
             has_begun_ = true;
@@ -30,8 +31,8 @@ class loop_program {
         });
         client_.request(spec::queue::declare{.queue = queue, .passive = true},
                         [this](const failure& fault, const auto&) {
-                            report(fault);
-                            has_begun_ = true;
+                            if (!std::exchange(has_begun_, true))
+                                report(fault);
                         });
         await([this] { return has_begun_; });
     }
