@@ -10,6 +10,8 @@ namespace taskwire::tools {
 
 namespace {
 
+constexpr std::string_view scheme_end = "://";
+
 std::mutex passwords_mutex;
 /// The key is the text that precedes these passwords in their URLs.
 std::map<std::string, std::set<std::string>> passwords_by_prefix;
@@ -57,10 +59,23 @@ std::size_t shown_password_size(std::string_view text, std::string_view password
     return is_another_word ? 0 : size;
 }
 
+/// A command can print a URL that only it knows, such as that of its database.
+void mask_well_formed_urls(std::string& text) {
+    for (std::size_t start = text.find(scheme_end); start != std::string::npos;
+         start = text.find(scheme_end, start)) {
+        start += scheme_end.size();
+        std::string_view authority = std::string_view(text).substr(start);
+        authority = authority.substr(0, authority.find_first_of("/?# \t\r\n\"<>"));
+        const std::size_t colon = authority.find(':');
+        const std::size_t login_size = authority.rfind('@');
+        if (login_size != std::string_view::npos && colon < login_size)
+            text.replace(start + colon + 1, login_size - colon - 1, "***");
+    }
+}
+
 } // namespace
 
 void remember_passwords(std::string_view text) {
-    constexpr std::string_view scheme_end = "://";
     const std::scoped_lock lock(passwords_mutex);
     for (std::size_t position = text.find(scheme_end); position != std::string_view::npos;) {
         const std::string_view before = text.substr(0, position);
@@ -88,6 +103,7 @@ std::string mask_passwords(std::string_view message) {
                 text.replace(position, size, "***");
         }
     }
+    mask_well_formed_urls(text);
     return text;
 }
 

@@ -14,7 +14,8 @@ void remember_passwords(std::string_view text);
 
 /// Replaces each remembered password with ***, also if the message has cut or escaped it. Only a
 /// password that follows its `USER:` or `password=` is replaced: masking the word "guest"
-/// everywhere would reveal that it is the password.
+/// everywhere would reveal that it is the password. The password of any well-formed URL is
+/// replaced too.
 std::string mask_passwords(std::string_view message);
 
 } // namespace taskwire::tools

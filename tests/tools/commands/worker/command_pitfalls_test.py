@@ -31,7 +31,7 @@ class PitfallCase(AdminCase):
         return self.worker(f"-q --max-time 0 {line}", expect=64)[1].splitlines()[0]
 
     def correction(self, line):
-        return self.refusal(line).split(" write: ", 1)[1]
+        return re.split(r" write(?: this[^:]*)?: ", self.refusal(line), maxsplit=1)[1]
 
     def assert_accepted(self, *lines):
         """Such a worker gets as far as its missing queue or command."""
@@ -139,6 +139,22 @@ class Placeholders(PitfallCase):
                 self.assertEqual(self.output(self.correction(line), self.BODY), out % self.BODY)
         self.assertFalse((self.home / "ran").exists())
 
+    def test_the_corrected_line_leaves_the_body_on_stdin(self):
+        self.assertEqual(self.output(self.correction("--shell 'tee {}.txt'")), "body")
+
+    def test_a_line_is_not_rewritten_where_that_could_change_its_meaning(self):
+        for line in ("find {} -exec rm -r {} +", "ls {} | xargs -I{} echo {}", 'echo "$(basename {})"', "jq '{}' {}"):
+            self.assertEqual(shlex.split(self.correction("--shell " + shlex.quote(line))),
+                             ["--shell", 'body=$(cat /dev/stdin); … "${body}" …'])
+            self.assertRegex(self.refusal("sh -c " + shlex.quote(line)), "-I @@.* as in sh -c 'job")
+
+    def test_a_body_that_would_go_astray_is_refused(self):
+        self.assertEqual(self.output(self.correction("sh -c 'echo $1' {}")), "body\n")
+        self.assertIn("-I @@", self.refusal("find {} -exec wc -l {} +"))
+        self.assertIn("add --stdin", self.refusal("cp /dev/stdin out.{}"))
+        self.assert_accepted("sh -c 'echo $0' {}", "-I @@ find @@ -exec wc -l {} +", "find {} -delete",
+                             "--stdin cp /dev/stdin out.{}")
+
     def test_so_is_a_field(self):
         for options, line in (("--fields", "sh -c 'echo {.a.b}'"), ("", "--shell 'echo {.a.b}'")):
             corrected = self.correction(f"{options} {line}")
@@ -158,7 +174,8 @@ class Placeholders(PitfallCase):
                              "sh script -c a{}", "sh -c 'cat {file} >{id}'", "-I '' sh -c 'find -exec rm {} +'")
 
     def test_one_that_would_not_be_replaced_is_refused(self):
-        for each in ("--shell 'gzip >{id}.gz'", "-I % --shell 'gzip %'", "--stay-open --shell 'job {}'"):
+        for each in ("--shell 'gzip >{id}.gz'", "-I % --shell 'gzip %'", "--stay-open --shell 'job {}'",
+                     "--shell 'xargs echo {}'", """--shell "jq '.a = \\"{}\\"'" """):
             self.assertIn("not replaced in --shell", self.refusal(each), each)
         for each in ("echo 'to {.name}'", "--shell 'echo $TASK_FIELD_NAME'", "sh -c 'echo $TASK_FIELD_NAME'"):
             self.assertIn("needs --fields", self.refusal(each), each)
@@ -166,6 +183,8 @@ class Placeholders(PitfallCase):
     def test_other_braces_are_text(self):
         self.assert_accepted("--shell 'echo ${id} ${file} ${#} {{.}} {{.Name}} {{id}} {a} ${TASK_FIELD_A:-}'",
                              "--shell 'find . -exec rm {} +'", "--shell 'ls | xargs -I{} echo {}'",
+                             "--shell 'xargs -i echo {}'", "--shell 'ls | parallel mv {} {.}'",
+                             """--shell "jq -c '{id}' | jq '.a // {}'" """,
                              "-I '' --shell 'jq {id}; echo {} {.}'", "-I {.} touch {.}", "docker ps --format {{.ID}}")
         self.assertEqual(self.output("-I {} echo {} jsonpath={.status} {.}"), "body jsonpath={.status} {.}\n")
         self.assertEqual(self.output("sh -c 'id=$1; echo ${id}' sh {}"), "body\n")

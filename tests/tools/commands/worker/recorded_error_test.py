@@ -68,6 +68,10 @@ class RecordedError(AdminCase):
             for name in ("task-error", "task-history", "task-stderr", "taskwire-error", "reply-stderr"):
                 self.assertIn("//guest:***@", headers[name])
 
+    def test_so_is_one_that_only_the_command_knows(self):
+        error = self.error_in("sh", "s=://; echo no postgres${s}ann:p@ss@db/x or http${s}db:80/@ann >&2; exit 1")
+        self.assertEqual(error, "no postgres://ann:***@db/x or http://db:80/@ann")
+
     def test_otherwise_it_is_the_last_line(self):
         self.assertEqual(self.error_in("python3", 'raise OSError("full")'), "OSError: full")
         self.assertEqual(self.error_in("perl", r'die "full\n"'), "full")

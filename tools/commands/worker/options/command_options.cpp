@@ -73,6 +73,10 @@ void choose_stdin(const raw_options& raw, worker_options& options) {
             throw usage_error(
                 "--batch with --no-stdin needs {file}, or the command would not get the bodies");
     } else if (passes_body(options.command, options.body_placeholder)) {
+        if (fmt::format("{}", fmt::join(options.command, " ")).find("/dev/stdin") !=
+            std::string::npos)
+            throw usage_error("/dev/stdin would be empty, because the body is in an argument; add "
+                              "--stdin before the command");
         options.input = stdin_source::unreadable;
     } else if (ffmpeg_reads_keys(options.command) &&
                // A shell line that has no fields reads the body itself, as in `-i "$(cat)"`.

@@ -77,8 +77,8 @@ option_group task_options(worker_options& out, raw_options& raw) {
           "dies, the tasks in the pipe are lost, so run the reader as COMMAND instead."},
          {"-I,--replace", takes::text_or_empty("STRING", out.body_placeholder),
           "Placeholder for the body in ARGs",
-          "'' turns all placeholders off. With any -I, text that resembles a placeholder is passed "
-          "as it is instead of being refused."},
+          "'' turns all placeholders off. With any -I, other text that resembles a placeholder is "
+          "passed as it is instead of being refused."},
          {"--final-newline", takes::nothing(out.final_newline),
           "End every body with a newline, on stdin and in {file}",
           "By default, only a task that was published as a line gets one, and only on stdin. "
@@ -87,7 +87,7 @@ option_group task_options(worker_options& out, raw_options& raw) {
           "Pass every body byte for byte",
           "Use it if the command hashes, encodes or forwards stdin."},
          {"--stdin", takes::nothing(raw.wants_stdin),
-          "Pass the body on stdin even with {} or {file}", "By default, reading stdin then fails."},
+          "Pass the body on stdin even with {} or {file}", "By default, stdin is then unreadable."},
          {"--no-stdin", takes::nothing(raw.wants_no_stdin), "Give the command an empty stdin",
           "Use this with --fields for a program that reads keystrokes, such as ffmpeg."},
          {"--pass-url", takes::nothing(raw.passes_url),

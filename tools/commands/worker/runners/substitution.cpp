@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <array>
 #include <charconv>
 #include <span>
 #include <utility>
@@ -57,10 +58,21 @@ bool is_negative_number(std::string_view text) {
            std::from_chars(text.data(), end, number).ptr == end;
 }
 
-/// True if the command could take its argument at `position` as an option.
+/// These programs take `--` before the command that they run.
+bool names_wrapper(std::string_view word) {
+    static constexpr std::array<std::string_view, 12> wrappers{
+        "doas",  "env",     "flock",  "ionice", "kubectl",     "nice",
+        "nohup", "runuser", "setsid", "sudo",   "systemd-run", "timeout"};
+    return std::ranges::count(wrappers, word.substr(word.rfind('/') + 1)) > 0;
+}
+
+/// True if the command could take its argument at `position` as an option. A wrapper's `--` ends
+/// only the wrapper's options, so its first one counts only directly before that argument.
 bool is_among_options(const std::vector<std::string>& argv, std::size_t position) {
+    const bool has_foreign_dashes = names_wrapper(argv.front()) && argv[position - 1] != "--";
     const std::vector<std::size_t> lines = find_shell_lines(argv);
-    return std::ranges::count(std::span(argv).first(position), "--") == 0 &&
+    return std::ranges::count(std::span(argv).first(position), "--") <=
+               (has_foreign_dashes ? 1 : 0) &&
            (lines.empty() || position <= lines.back());
 }
 

@@ -83,10 +83,13 @@ TEST_CASE("a task must not give an argument a leading dash") {
         CHECK_MESSAGE(!is_unfit({"gzip", "{}"}, text), text);
     for (const list& argv :
          {list{"gzip", "{.a}"}, list{"mv", "a", "{}.bak"}, list{"a", "{}", "--"}, list{"sh", "{}"},
-          list{"sh", "-c", "{}"}, list{"sh", "script", "-c", "a", "{}"}})
+          list{"sh", "-c", "{}"}, list{"env", "--", "gzip", "{}"},
+          list{"sh", "script", "-c", "a", "{}"}})
         CHECK_MESSAGE(is_unfit(argv, "-v"), argv.at(1));
-    for (const list& argv : {list{"gzip", "--", "a", "{}"}, list{"gzip", "./{}"},
-                             list{"a", "--name={}"}, list{"env", "sh", "-ec", "a", "sh", "{.a}"}})
+    for (const list& argv :
+         {list{"gzip", "--", "a", "{}"}, list{"gzip", "./{}"}, list{"sudo", "gzip", "--", "{}"},
+          list{"env", "--", "cp", "--", "a", "{}"}, list{"a", "--name={}"},
+          list{"env", "sh", "-ec", "a", "sh", "{.a}"}})
         CHECK_MESSAGE(!is_unfit(argv, "-v"), argv.at(1));
     CHECK(is_unfit({"a", "{}-v"}, ""));
 }
