@@ -1,5 +1,7 @@
 #include <doctest/doctest.h>
 
+#include <taskwire/blocking.hpp>
+
 #include "restored.hpp"
 #include "tls_identity.hpp"
 
@@ -21,6 +23,41 @@ TEST_SUITE("login") {
             CHECK(what.code() == errc::login_refused);
             CHECK(std::string{what.what()}.find("wrong") == std::string::npos);
         }
+    }
+
+    TEST_CASE("after a refused permission, the next copy is tried only some seconds later") {
+        control_shared_broker("add_user no-configure secret");
+        control_shared_broker("set_permissions no-configure '^$' '.*' '.*'");
+        client_options options;
+        options.connect = shared_broker();
+        const blocking::client owner{options};
+        const table short_lived{{"x-expires", 60'000}};
+        owner.request(spec::queue::declare{.queue = "no-configure", .arguments = short_lived});
+        REQUIRE(
+            owner.open_publisher().publish({.routing_key = "no-configure"}, {}, "").confirmed());
+        options.connect.protocol.credentials = {"no-configure", "secret"};
+        options.connect.on_log = [](auto...) {};
+        const blocking::client client{options};
+        const auto consumer = client.open_consumer("no-configure");
+        const spec::queue::declare failed{.queue = "no-configure.failed", .arguments = short_lived};
+
+        const auto start = std::chrono::steady_clock::now();
+        std::promise<void> refusal;
+        int call_count = 0;
+        auto running = std::async(std::launch::async, [&] {
+            const auto fail = [&](const delivery&) {
+                if (++call_count == 2)
+                    refusal.set_value();
+                throw permanent_error{"the order is empty"};
+            };
+            consumer.run(fail, {.requeue_pause = 50ms});
+        });
+        take(refusal.get_future());
+        owner.request(failed);
+        CHECK(owner.open_consumer(failed.queue, {.no_ack = true}).next_within(60s));
+        CHECK(std::chrono::steady_clock::now() - start >= 5s);
+        consumer.cancel();
+        running.get();
     }
 
     TEST_CASE("EXTERNAL: the user is the one of the certificate") {

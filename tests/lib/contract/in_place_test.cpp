@@ -146,6 +146,19 @@ TEST_SUITE("contract") {
         CHECK(jobs.take_all(jobs.queue, 1) == texts{"bad"});
     }
 
+    TEST_CASE_TEMPLATE("such a message does not hold up the others", Service, asio_service,
+                       blocking_service, loop_service) {
+        watched_queue jobs{{}};
+        jobs.refuse_copies();
+        jobs.fill(jobs.queue, {"bad", "good"});
+        journal calls;
+        Service program{jobs.program_options(), {.requeue_pause = 1ms, .attempts_max = 1}};
+        program.start(jobs.queue, {}, failing(calls));
+        for (std::size_t count = 1; std::ranges::count(calls.await(count), "good") == 0; ++count)
+            REQUIRE(count < 100);
+        program.stop();
+    }
+
     TEST_CASE("a delivery that fails after its consumer has ended is requeued") {
         watched_queue jobs{{}};
         jobs.fill(jobs.queue, {"job"});

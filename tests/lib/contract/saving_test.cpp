@@ -178,6 +178,22 @@ TEST_SUITE("contract") {
         }
     }
 
+    TEST_CASE_TEMPLATE("a dead letter's count does not end the saving", Api, asio_api, blocking_api,
+                       loop_api) {
+        watched_queue jobs;
+        if (!has_default_limit(jobs))
+            return;
+        jobs.fill_with_dead_letters({"dead"});
+        Api program{jobs.program_options()};
+        program.consume(jobs.queue, {});
+        program.ack(next_of(program));
+        jobs.fill(jobs.queue, {"job"});
+        for (int count = 0; count < 20; ++count)
+            program.reject(next_of(program), /*requeue=*/true);
+        CHECK(jobs.take_all(jobs.failed, 1) == texts{"job"});
+        program.close();
+    }
+
     TEST_CASE_TEMPLATE("a dead letter is retried in place", Service, asio_service, blocking_service,
                        loop_service) {
         watched_queue jobs;

@@ -141,7 +141,7 @@ class consumer_core : public std::enable_shared_from_this<consumer_core> {
     /// See `delivery_saver`.
     bool cannot_requeue(delivery_id message) const;
     void move_to_failed_queue(delivery message, const std::string& cause,
-                              std::uint64_t attempt_count, callback<> on_refused);
+                              std::uint64_t attempt_count, callback<const delivery&> on_refused);
     void request(proto::encoded_method method, operation_id operation, reply_callback done);
     /// basic.cancel; deliveries that are here already can still be taken.
     void stop(operation_id operation, close_callback done);

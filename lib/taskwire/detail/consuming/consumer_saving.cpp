@@ -39,7 +39,8 @@ bool consumer_core::is_intercepted(delivery& message) {
 }
 
 void consumer_core::move_to_failed_queue(delivery message, const std::string& cause,
-                                         std::uint64_t attempt_count, callback<> on_refused) {
+                                         std::uint64_t attempt_count,
+                                         callback<const delivery&> on_refused) {
     saver().move_to_failed_queue(channel_, std::move(message), cause, attempt_count,
                                  options().no_ack, std::move(on_refused));
 }

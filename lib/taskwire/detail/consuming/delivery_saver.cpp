@@ -26,6 +26,11 @@ std::string attempts_text(std::uint64_t count) {
     return std::to_string(count) + (count == 1 ? " attempt" : " attempts");
 }
 
+std::string id_text(const delivery& message) {
+    const auto& id = message.properties().message_id;
+    return id ? " (id " + printable(*id) + ")" : "";
+}
+
 } // namespace
 
 bool delivery_saver::entry::is_stale() const {
@@ -84,7 +89,7 @@ bool delivery_saver::intercept(const std::shared_ptr<channel_core>& channel, del
 void delivery_saver::move_to_failed_queue(const std::shared_ptr<channel_core>& channel,
                                           delivery message, const std::string& cause,
                                           std::uint64_t attempt_count, bool is_settled,
-                                          callback<> on_refused) {
+                                          callback<const delivery&> on_refused) {
     entry& added = entries_[message.id()];
     if (added.is_being_saved())
         return;
@@ -233,15 +238,17 @@ void delivery_saver::on_confirmed(entry& original) {
     last_refusal_.clear();
     active_at_ = now();
     if (original.is_given_up) {
-        report(log_level::error, "moved a message to '" + failed_queue + "' after " +
+        report(log_level::error, "moved a message to '" + failed_queue + "'" +
+                                     id_text(*original.message) + " after " +
                                      attempts_text(original.attempt_count) + "; " + original.error);
         if (!original.is_settled)
             original.channel->send(spec::basic::ack{tag});
         return forget(original);
     }
-    report(log_level::error, "saved a message in '" + failed_queue + "', because it was requeued " +
-                                 std::to_string(original.attempt_count) +
-                                 " times, and the delivery limit may discard it");
+    report(log_level::error,
+           "saved a message in '" + failed_queue + "'" + id_text(*original.message) +
+               ", because it was requeued " + std::to_string(original.attempt_count) +
+               " times, and the delivery limit may discard it; `taskwire failed` replays it");
     limit_.on_saved(*original.message);
     if (is_closing_)
         return;
@@ -259,17 +266,18 @@ void delivery_saver::on_refused(entry& original, const failure& fault) {
     needs_free_requeue_ |= original.has_free_requeue();
     original.is_requeued = original.is_given_up = false;
     auto on_refusal = std::move(original.on_refused);
+    const auto message = original.message;
 
     if (is_nacked)
-        original.channel->send(spec::basic::nack{original.message->delivery_tag(), false, true});
+        original.channel->send(spec::basic::nack{message->delivery_tag(), false, true});
     if (is_nacked || is_stale || !is_at_risk) {
         forget(original);
     } else if (!is_closing_ && !on_refusal) {
         original.step = state::unseen;
-        owner_.hand_over(original.message->clone());
+        owner_.hand_over(message->clone());
     }
     if (on_refusal)
-        on_refusal();
+        on_refusal(*message);
 }
 
 void delivery_saver::report_refusal(const failure& fault, bool may_be_lost) {
@@ -277,10 +285,11 @@ void delivery_saver::report_refusal(const failure& fault, bool may_be_lost) {
                          "': " + describe(fault);
     if (std::exchange(last_refusal_, refusal) == refusal && !may_be_lost)
         return;
-    report(log_level::error,
-           refusal + (may_be_lost ? "; the message may be lost" : "") +
-               "; make sure that this user can declare that queue and publish to it, or give '" +
-               queue_name_ + "' a dead-letter exchange");
+    const char* const remedy = fault.code == reply_code::access_refused
+                                   ? "let this user declare that queue and publish to it"
+                                   : "make sure that this queue can exist and accepts messages";
+    report(log_level::error, refusal + (may_be_lost ? "; the message may be lost; " : "; ") +
+                                 remedy + ", or give '" + queue_name_ + "' a dead-letter exchange");
 }
 
 void delivery_saver::end_saving(entry& original, state next) {

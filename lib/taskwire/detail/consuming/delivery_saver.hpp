@@ -64,7 +64,7 @@ class delivery_saver final : public pending_copies,
     /// Copies a message that has failed for good, and then acknowledges it, unless `is_settled`.
     void move_to_failed_queue(const std::shared_ptr<channel_core>& channel, delivery message,
                               const std::string& cause, std::uint64_t attempt_count,
-                              bool is_settled, callback<> on_refused);
+                              bool is_settled, callback<const delivery&> on_refused);
 
     void on_taken(delivery_id message);
     /// Call it before the settlement of a single delivery. With a result, do not send that.
@@ -116,7 +116,7 @@ class delivery_saver final : public pending_copies,
         bool is_settled = false;  ///< with `no_ack`
         std::string error{};
         std::uint64_t attempt_count = 0;
-        callback<> on_refused{};
+        callback<const delivery&> on_refused{};
 
         bool is_being_saved() const { return step == state::probing || step == state::copying; }
         bool is_with_owner() const { return step == state::unseen || step == state::seen; }

@@ -94,17 +94,19 @@ next_step failed_deliveries::retry_in_place(const delivery& message, std::uint64
     return {pause_end, /*retries=*/true};
 }
 
-/// A message whose copy is refused goes back, and starts anew.
+/// A message whose copy is refused goes back like any other that has failed, and starts anew.
 void failed_deliveries::give_up(const delivery& message, const handler_failure& thrown,
                                 failure_action action, std::uint64_t failure_count) {
+    const auto take_back = [weak = std::weak_ptr{schedule_},
+                            may_defer = !needs_order()](const delivery& refused) {
+        if (const auto schedule = weak.lock())
+            schedule->take_back(refused, may_defer);
+    };
     const auto settle_now = [&] {
         const auto [channel, tag] = message.id();
         if (action == failure_action::move_to_failed_queue)
             consumer_->move_to_failed_queue(message.clone(), thrown.cause, failure_count,
-                                            [weak = std::weak_ptr{schedule_}, id = message.id()] {
-                                                if (const auto schedule = weak.lock())
-                                                    schedule->add_after_pause(id);
-                                            });
+                                            take_back);
         else if (action == failure_action::reject)
             consumer_->settle(channel, spec::basic::reject{tag, false});
         else if (!consumer_->options().no_ack)

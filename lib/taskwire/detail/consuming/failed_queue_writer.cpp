@@ -17,6 +17,8 @@ namespace {
 /// acknowledgement timeout.
 constexpr std::chrono::minutes copy_wait_max{15};
 constexpr std::chrono::seconds writer_idle_time{2};
+/// The broker logs each refusal, and a program may requeue its message hundreds of times a second.
+constexpr std::chrono::seconds refusal_time{5};
 /// After a lost connection or a deleted failed queue, either of which the copy may have caused.
 constexpr unsigned copy_retry_max = 3;
 
@@ -67,6 +69,10 @@ void failed_queue_writer::add_user(std::weak_ptr<pending_copies> user) {
 }
 
 void failed_queue_writer::write(failed_message original, close_callback done) {
+    if (const auto last = refusals_.find(original.queue);
+        last != refusals_.end() && now() < last->second.expires_at)
+        return queue_->push(
+            [fault = last->second.fault, done = std::move(done)]() mutable { done(fault); });
     waiting_.push_back(std::make_shared<job>(
         job{std::move(original), std::move(done), deadline_after(copy_wait_max)}));
     advance();
@@ -235,6 +241,8 @@ void failed_queue_writer::on_outcome(const job_ptr& sent, const publish_outcome&
 }
 
 void failed_queue_writer::finish(const job_ptr& ended, const failure& fault) {
+    if (fault.code == reply_code::access_refused || fault.code == reply_code::precondition_failed)
+        refusals_[ended->original.queue] = {fault, deadline_after(refusal_time)};
     queue_->push([ended, fault] { ended->done(fault); });
 }
 

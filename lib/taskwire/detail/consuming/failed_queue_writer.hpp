@@ -59,6 +59,10 @@ class failed_queue_writer final : public pending_copies,
         std::optional<task_format::task_copy> copy{};
         unsigned retry_count = 0;
     };
+    struct refusal {
+        failure fault;
+        time_point expires_at;
+    };
     using job_ptr = std::shared_ptr<job>;
 
     template <class Function>
@@ -82,6 +86,7 @@ class failed_queue_writer final : public pending_copies,
     std::shared_ptr<session> session_;
     bool owns_session_ = false;
     std::map<std::string, std::shared_ptr<publisher_core>> publishers_; ///< by source queue
+    std::map<std::string, refusal> refusals_; ///< the last one of each source queue
     std::deque<job_ptr> waiting_;
     std::size_t unconfirmed_count_ = 0;
     bool is_preparing_ = false; ///< a connection or a publisher for the first waiting job

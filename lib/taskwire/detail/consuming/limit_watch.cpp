@@ -8,14 +8,13 @@
 namespace taskwire::detail {
 namespace {
 
-/// A dead letter arrives with its source's count in both counters. Its first return restarts
-/// x-acquired-count at 1.
+/// A dead letter arrives with its source's count, from 4.3 on in both counters. Its first return
+/// restarts x-acquired-count at 1.
 /// *Source*: RabbitMQ 4.3, rabbit_fifo_client.erl, add_delivery_count_header.
-bool may_have_count_of_source(const delivery& message, const broker_facts& facts) {
+bool may_have_count_of_source(const delivery& message) {
     const bool has_returned =
         message.acquired_count() != 0 && message.acquired_count() < message.delivery_count();
-    return facts.dead_letters_keep_count && !has_returned &&
-           message.headers().find(task_format::broker_headers::death);
+    return !has_returned && message.headers().find(task_format::broker_headers::death);
 }
 
 } // namespace
@@ -55,9 +54,9 @@ limit_risk limit_watch::assess(const delivery& message, const broker_facts& fact
     const auto saved_count = saved_counts_.recall(message);
     const bool is_above_limit = std::cmp_greater(count, default_delivery_limit);
     const bool has_survived = saved_count && *saved_count + 1 == count;
-    if (is_above_limit && (has_survived || !may_have_count_of_source(message, facts)))
+    if (is_above_limit && (has_survived || !may_have_count_of_source(message)))
         knowledge_ = knowledge::no_default_limit;
-    if (!is_active())
+    if (!is_active() || (is_above_limit && !facts.dead_letters_keep_count))
         return limit_risk::none;
     // Either a classic queue has returned the saved message, or a quorum queue has its twin.
     const bool may_loop = saved_count == count && knowledge_ != knowledge::quorum;

@@ -27,9 +27,13 @@ time_point requeue_schedule::add(const delivery& message, bool has_failed_before
     return pauses ? deadline_after(options_.requeue_pause) : time_point{};
 }
 
-void requeue_schedule::add_after_pause(delivery_id message) {
-    if (!consumer_->options().no_ack)
-        add_at(message, deadline_after(options_.requeue_pause));
+void requeue_schedule::take_back(const delivery& message, bool may_defer) {
+    if (consumer_->options().no_ack || consumer_->is_stale(message))
+        return;
+    if (may_defer)
+        add(message, /*has_failed_before=*/false, /*was_early_retry=*/false);
+    else
+        add_at(message, earliest_requeue(options_, message, consumer_->limits_of_retries(), now()));
 }
 
 void requeue_schedule::add_at(delivery_id message, time_point due) {

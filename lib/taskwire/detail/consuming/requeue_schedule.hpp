@@ -30,7 +30,8 @@ class requeue_schedule : public std::enable_shared_from_this<requeue_schedule> {
     /// Defers a delivery, or else holds it for a pause. Returns the time until which its handler
     /// should pause.
     time_point add(const delivery& message, bool has_failed_before, bool was_early_retry);
-    void add_after_pause(delivery_id message);
+    /// For a delivery that was given up, but could not be copied.
+    void take_back(const delivery& message, bool may_defer);
     void add_at(delivery_id message, time_point due);
     /// Requeues a delivery now, unless the close has to.
     void requeue(delivery_id message);
