@@ -27,7 +27,7 @@ void print(std::string_view name, const Value& value) {
 /// A new fact breaks this binding. Once it is printed, the test demands its probe.
 void print_facts(const detail::broker_facts& facts) {
     const auto& [default_limit, kept_count, requeue, limit, negative_limit, expiry, priority,
-                 timeout, dead_node, leak, classic_timeout, expires, locator, tuning, race,
+                 timeout, dead_node, leak, classic_timeout, expires, locator, tuning, deaths, race,
                  direct_replies, secret, dead_letters] = facts;
     print("has_default_delivery_limit", default_limit);
     print("dead_letters_keep_count", kept_count);
@@ -43,6 +43,7 @@ void print_facts(const detail::broker_facts& facts) {
     print("policy_overrides_expires", expires);
     print("classic_skips_locator_policy", locator);
     print("classic_skips_quorum_tuning_policy", tuning);
+    print("ignores_published_deaths", deaths);
     print("has_auto_delete_race", race);
     print("counts_direct_replies_as_unroutable", direct_replies);
     print("has_update_secret", secret);

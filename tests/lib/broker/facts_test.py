@@ -6,6 +6,7 @@ not depend on our client. chaos/away_test.py has the texts that need a cluster.
 """
 import base64
 import contextlib
+import datetime
 import json
 import os
 import re
@@ -201,6 +202,19 @@ class Facts(Probe):
             self.assertEqual(properties.headers["x-acquired-count"], 2)
             self.channel.basic_nack(method.delivery_tag)
             self.assertEqual(self.take(deliveries)[1].headers["x-acquired-count"], 1)
+
+    def test_ignores_published_deaths(self):
+        """A broker that interprets the header adds the next death to it."""
+        self.declare("dead", CLASSIC)
+        self.declare("work", CLASSIC, dead_lettering_to("dead"))
+        death = {"count": 1, "exchange": "", "queue": "earlier", "reason": "rejected", "routing-keys": ["key"],
+                 "time": datetime.datetime(2020, 1, 1)}
+        self.publish("work", headers={"x-death": [death]})
+        deliveries = self.consume("work", "dead")
+        method, properties = self.take(deliveries)
+        self.assertEqual([each["queue"] for each in properties.headers["x-death"]], ["earlier"])
+        self.channel.basic_reject(method.delivery_tag, requeue=False)
+        self.assert_fact([each["queue"] for each in self.take(deliveries)[1].headers["x-death"]] == ["work"])
 
     def test_has_free_requeue(self):
         self.assert_fact(self.survives_requeues(1, self.channel.basic_nack, 3))

@@ -60,6 +60,7 @@ broker_facts facts_for(broker_version version) {
     facts.policy_overrides_expires = !since({4, 0});
     facts.classic_skips_locator_policy = !since({4, 0});
     facts.classic_skips_quorum_tuning_policy = since({3, 12, 7});
+    facts.ignores_published_deaths = since({4, 0});
     facts.has_auto_delete_race = since({4, 2});
     facts.counts_direct_replies_as_unroutable = since({3, 0}) && !since({4, 2});
     facts.has_update_secret = since({3, 8});

@@ -62,6 +62,9 @@ struct broker_facts {
 
     // --- routing and connections
 
+    /// A published x-death is an ordinary header. Before, it counts towards a dead-letter cycle.
+    /// Source: 3.13.7, mc_amqpl.erl, headers_to_deaths/2, which 4.0.5 lacks.
+    bool ignores_published_deaths = false;
     /// A bind that coincides with the auto-deletion of its source exchange can succeed without ever
     /// routing, or corrupt the exchange. Source: 4.2.5, rabbit_db_binding.erl, create_in_khepri/2.
     bool has_auto_delete_race = false;
