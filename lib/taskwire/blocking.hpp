@@ -152,8 +152,8 @@ class consumer {
     /// With `requeue` the message comes again at once. For retries with pauses, use `run`.
     settle_result nack(delivery_id which, bool requeue) const;
     /// Like `nack`, for the same deliveries as `ack_up_to`. Do not requeue a failed batch at once:
-    /// that can use up RabbitMQ 4's delivery limit within seconds, and the messages then leave their
-    /// queue. Keep the batch, and retry the work.
+    /// that can use up RabbitMQ 4's delivery limit within seconds, and the messages then leave
+    /// their queue. Keep the batch, and retry the work.
     settle_result nack_up_to(delivery_id last, bool requeue) const;
     settle_result reject(delivery_id which, bool requeue) const;
 

@@ -87,8 +87,8 @@ class consumer : public detail::settling<consumer> {
     }
 
     /// Like `nack`, for the same deliveries as `ack_up_to`. Do not requeue a failed batch at once:
-    /// that can use up RabbitMQ 4's delivery limit within seconds, and the messages then leave their
-    /// queue. Keep the batch, and retry the work.
+    /// that can use up RabbitMQ 4's delivery limit within seconds, and the messages then leave
+    /// their queue. Keep the batch, and retry the work.
     template <class Token = asio::use_awaitable_t<>>
     auto nack_up_to(delivery_id last, bool requeue, Token&& token = {}) const {
         return settle(last, spec::basic::nack{last.delivery_tag, true, requeue},

@@ -205,8 +205,8 @@ class loop_client {
     /// Returns a delivery to its queue, or else discards or dead-letters it.
     void nack(delivery_id message, bool requeue);
     /// Like `nack`, for the same deliveries as `ack_up_to`. Do not requeue a failed batch at once:
-    /// that can use up RabbitMQ 4's delivery limit within seconds, and the messages then leave their
-    /// queue. Keep the batch, and retry the work.
+    /// that can use up RabbitMQ 4's delivery limit within seconds, and the messages then leave
+    /// their queue. Keep the batch, and retry the work.
     void nack_up_to(delivery_id message, bool requeue);
     /// Like `nack`, but sends basic.reject.
     void reject(delivery_id message, bool requeue);

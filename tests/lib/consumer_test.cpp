@@ -189,10 +189,11 @@ TEST_SUITE("consumer") {
         with.deliver(5, "x");
         with.far.send(1, ch::close_ok{});
         take(with.from.close(use_future));
-        const auto what = failure_of(with.from.next(use_future));
-        CHECK(what.code() == errc::channel_closed);
-        CHECK(std::string{what.what()} == "the channel is closed: more than delivery_count_max (3) "
-                                          "deliveries waited to be taken");
+        const auto fault = failure_of(with.from.next(use_future));
+        CHECK(fault.code() == errc::channel_closed);
+        CHECK(std::string{fault.fault()} ==
+              "the channel is closed: more than delivery_count_max (3) "
+              "deliveries waited to be taken");
     }
 
     TEST_CASE("so are their bytes, but for one delivery of any size") {

@@ -47,12 +47,12 @@ void log(completion_queue& queue, log_level level, std::string_view what, std::s
     });
 }
 
-void log_or_print(completion_queue& queue, log_level level, std::string_view what,
+void log_or_print(completion_queue& queue, log_level level, std::string_view text,
                   std::string_view part) {
     if (queue.records().on_log)
-        log(queue, level, what, part);
+        log(queue, level, text, part);
     else
-        print_to_stderr(printable(part) + ": " + printable(what));
+        print_to_stderr(printable(part) + ": " + printable(text));
 }
 
 } // namespace taskwire::detail

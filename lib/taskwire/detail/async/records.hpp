@@ -19,7 +19,7 @@
 namespace taskwire::detail {
 
 class completion_queue;
-class pending_copies;
+struct pending_copies;
 class session;
 
 /// The names of the queues that were declared last, so that a view of one outlives its reply.
@@ -80,7 +80,7 @@ struct records {
 void log(completion_queue& queue, log_level level, std::string_view what,
          std::string_view part = {});
 /// The same if a message is at stake: without `on_log`, the line goes to stderr.
-void log_or_print(completion_queue& queue, log_level level, std::string_view what,
+void log_or_print(completion_queue& queue, log_level level, std::string_view text,
                   std::string_view part);
 
 } // namespace taskwire::detail

@@ -10,7 +10,6 @@
 #include <asio/steady_timer.hpp>
 
 #include <taskwire/detail/async/loops.hpp>
-#include <taskwire/detail/async/pending_copies.hpp>
 #include <taskwire/detail/async/waiters.hpp>
 #include <taskwire/detail/consuming/delivery_order.hpp>
 #include <taskwire/detail/consuming/limit_watch.hpp>
@@ -37,8 +36,7 @@ bool requeues(const Method& settlement) {
 /// The original is settled only after the copy's confirm. One that the limit threatens is then
 /// requeued, so that the broker applies whatever limit and dead-letter policy the queue has.
 /// *Thread safety*: only on the strand.
-class delivery_saver final : public pending_copies,
-                             public std::enable_shared_from_this<delivery_saver> {
+class delivery_saver : public std::enable_shared_from_this<delivery_saver> {
   public:
     /// The callbacks of the consumer or client that owns it.
     struct owner {
@@ -93,8 +91,9 @@ class delivery_saver final : public pending_copies,
     /// Like `flush`, for the owner's close.
     void close(operation_id operation, close_callback done);
     bool cancel(operation_id operation) { return close_waiters_.cancel(operation); }
-    void flush(callback<> done) override;
-    void give_up() override;
+    /// See `pending_copies`.
+    void flush(callback<> done);
+    void give_up();
 
   private:
     friend class loops<delivery_saver>;

@@ -5,6 +5,7 @@
 
 #include <asio/ip/host_name.hpp>
 
+#include <taskwire/detail/consuming/delivery_saver.hpp>
 #include <taskwire/detail/publishing/publisher_core.hpp>
 #include <taskwire/detail/session/channel_core.hpp>
 #include <taskwire/detail/session/session.hpp>
@@ -50,7 +51,7 @@ void declare_on_side_channel(session& connection, const spec::queue::declare& me
 
 } // namespace
 
-std::shared_ptr<failed_queue_writer> failed_queue_writer::of(completion_queue& queue) {
+std::shared_ptr<failed_queue_writer> failed_queue_writer::shared_by(completion_queue& queue) {
     auto& shared = queue.records();
     if (const auto existing = shared.copies.lock())
         return std::static_pointer_cast<failed_queue_writer>(existing);
@@ -61,9 +62,12 @@ std::shared_ptr<failed_queue_writer> failed_queue_writer::of(completion_queue& q
 }
 
 failed_queue_writer::failed_queue_writer(completion_queue& queue)
-    : queue_(queue.shared_from_this()), timer_(queue.get_strand()) {}
+    : pending_copies{[this](callback<> done) { flush_and_disconnect(std::move(done)); },
+                     [this] { give_up_and_disconnect(); }},
+      queue_(queue.shared_from_this()),
+      timer_(queue.get_strand()) {}
 
-void failed_queue_writer::add_user(std::weak_ptr<pending_copies> user) {
+void failed_queue_writer::add_user(std::weak_ptr<delivery_saver> user) {
     std::erase_if(users_, [](const auto& each) { return each.expired(); });
     users_.push_back(std::move(user));
 }
@@ -253,7 +257,7 @@ void failed_queue_writer::finish_first(const failure& fault) {
 
 // --- ending
 
-void failed_queue_writer::flush(callback<> done) {
+void failed_queue_writer::flush_and_disconnect(callback<> done) {
     const auto user_count = std::make_shared<std::size_t>(1);
     const auto on_user_flushed = [weak = weak_from_this(), user_count,
                                   done = std::make_shared<callback<>>(std::move(done))] {
@@ -272,7 +276,7 @@ void failed_queue_writer::flush(callback<> done) {
     on_user_flushed();
 }
 
-void failed_queue_writer::give_up() {
+void failed_queue_writer::give_up_and_disconnect() {
     has_ended_ = true;
     for (const auto& each : std::vector(users_))
         if (const auto user = each.lock())

@@ -19,6 +19,8 @@
 
 namespace taskwire::detail {
 
+class delivery_saver;
+
 /// A message for the failed queue of the queue that has delivered it.
 struct failed_message {
     std::shared_ptr<const delivery> message;
@@ -40,16 +42,13 @@ class failed_queue_writer final : public pending_copies,
                                   public std::enable_shared_from_this<failed_queue_writer> {
   public:
     /// The one writer of all that share this queue.
-    static std::shared_ptr<failed_queue_writer> of(completion_queue& queue);
+    static std::shared_ptr<failed_queue_writer> shared_by(completion_queue& queue);
     explicit failed_queue_writer(completion_queue& queue);
 
     /// `flush` and `give_up` begin with the users.
-    void add_user(std::weak_ptr<pending_copies> user);
+    void add_user(std::weak_ptr<delivery_saver> user);
     /// Calls back, outside of any transition, when the copy is confirmed or cannot be made.
     void write(failed_message original, close_callback done);
-
-    void flush(callback<> done) override;
-    void give_up() override;
 
   private:
     struct job {
@@ -78,11 +77,13 @@ class failed_queue_writer final : public pending_copies,
     void on_outcome(const job_ptr& sent, const publish_outcome& outcome);
     void finish(const job_ptr& ended, const failure& fault);
     void finish_first(const failure& fault);
+    void flush_and_disconnect(callback<> done);
+    void give_up_and_disconnect();
     void disconnect(callback<> done);
     void disconnect_when_idle();
 
     std::shared_ptr<completion_queue> queue_;
-    std::vector<std::weak_ptr<pending_copies>> users_;
+    std::vector<std::weak_ptr<delivery_saver>> users_;
     std::shared_ptr<session> session_;
     bool owns_session_ = false;
     std::map<std::string, std::shared_ptr<publisher_core>> publishers_; ///< by source queue

@@ -44,7 +44,7 @@ class Processes(WorkerCase):
         self.given(b"")
         environment = {**os.environ, "TMPDIR": self.folder.name}
         process = self.start(self.queue, "sh", "-c",
-                             "sleep 60 & echo $!; timeout 60 sleep 60 & echo $!; wait", "{file}",
+                             "sleep 60 & echo $!; timeout 60 sleep 60 & echo $!; wait", "sh", "{file}",
                              env=environment)
         pids = [int(process.stdout.readline()) for _ in range(2)]
         self.assertEqual(len(os.listdir(self.folder.name)), 1)
