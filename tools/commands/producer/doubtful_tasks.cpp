@@ -1,6 +1,7 @@
 #include <commands/producer/doubtful_tasks.hpp>
 
 #include <common/io/escalate.hpp>
+#include <queues/broker/queue_traits.hpp>
 #include <queues/broker/queues.hpp>
 
 #include <asio/co_spawn.hpp>
@@ -12,32 +13,39 @@ namespace taskwire::tools::producer {
 
 namespace {
 
+/// A leader that has lost its majority needs much longer to nack a message.
+constexpr std::chrono::seconds prompt_time_max{5};
+
 bool is_nacked(const doubtful_tasks::task& what) {
     return what.outcome.what() == publish_outcome::kind::nacked;
 }
 
 } // namespace
 
-doubtful_tasks::doubtful_tasks(const strand& executor, connection_watch& watch, std::string queue,
+doubtful_tasks::doubtful_tasks(connection_pool& pool, connection_watch& watch, std::string queue,
                                handlers tell)
-    : strand_(executor),
+    : pool_(pool),
       watch_(watch),
       queue_(std::move(queue)),
       tell_(std::move(tell)),
-      never_woken_(executor) {}
+      never_woken_(pool.executor()) {}
 
 void doubtful_tasks::add(const client& on, task what) {
     tasks_.push_back(std::move(what));
     if (tasks_.size() == 1)
-        asio::co_spawn(strand_, find_queue(on), escalate);
+        asio::co_spawn(pool_.executor(), find_queue(on), escalate);
 }
 
 asio::awaitable<void> doubtful_tasks::find_queue(client on) {
     asked_ = 0;
+    const answer before = answer_;
     try {
         std::function<asio::awaitable<void>()> question = [this, on] { return ask(on); };
         co_await watch_.await_answer(std::move(question));
-        if (answer_ == answer::filled)
+        const bool refuses = co_await is_refusing(on, before);
+        if (refuses)
+            answer_ = answer::refusing;
+        if (has_answered())
             watch_.on_queue_back();
         if (answer_ != answer::gone && std::any_of(tasks_.begin(), tasks_.end(), is_nacked))
             co_await prepare_another_try();
@@ -45,6 +53,7 @@ asio::awaitable<void> doubtful_tasks::find_queue(client on) {
         answer_ = answer::none;
         tell_.on_fault(fault);
     }
+    tried_at_ = std::chrono::steady_clock::now();
     for (const task& each : std::exchange(tasks_, {}))
         tell_.on_found(each, judge(each), next_attempt(each));
 }
@@ -52,8 +61,13 @@ asio::awaitable<void> doubtful_tasks::find_queue(client on) {
 asio::awaitable<void> doubtful_tasks::ask(client on) {
     ++asked_;
     try {
-        const auto ready = co_await count_ready(std::move(on), queue_);
-        answer_ = !ready ? answer::gone : *ready == 0 ? answer::empty : answer::filled;
+        const auto counts = co_await read_counts(std::move(on), queue_);
+        if (!counts)
+            answer_ = answer::gone;
+        else if (counts->ready > 0)
+            answer_ = answer::filled;
+        else
+            answer_ = may_lack_leader(*counts) ? answer::empty : answer::consumed;
     } catch (const error& fault) {
         if (fault.code() != reply_code::access_refused)
             throw;
@@ -61,12 +75,53 @@ asio::awaitable<void> doubtful_tasks::ask(client on) {
     }
 }
 
+/// An empty queue nacks a task that exceeds its max-length-bytes. The nack is the queue's own if it
+/// has come promptly, between two answers that only a working queue gives. Those are any counts of
+/// a classic queue, and counts with consumers.
+asio::awaitable<bool> doubtful_tasks::is_refusing(client broker, answer before) {
+    const auto is_nacked_again = [](const task& each) {
+        return is_nacked(each) && each.last != attempt::first;
+    };
+    if ((answer_ != answer::empty && answer_ != answer::consumed) || asked_ > 1 ||
+        std::chrono::steady_clock::now() > tried_at_ + prompt_time_max ||
+        std::ranges::none_of(tasks_, is_nacked_again))
+        co_return false;
+    if (answer_ == answer::consumed && before != answer::empty)
+        co_return true;
+    try {
+        if (!is_classic_)
+            is_classic_ = co_await is_classic(broker);
+    } catch (const error&) { // the next try shows what has happened
+        co_return false;
+    }
+    co_return *is_classic_;
+}
+
+/// False also if the user may not find out. RabbitMQ 3 names the type only to a declaration.
+asio::awaitable<bool> doubtful_tasks::is_classic(client broker) {
+    try {
+        const queue_kind kind = co_await read_queue_kind(broker, queue_, pool_.broker());
+        const broker_facts facts = co_await broker_facts_of(broker);
+        if (kind == queue_kind::classic ||
+            (kind == queue_kind::other && facts.can_disable_delivery_limit))
+            co_return kind == queue_kind::classic;
+    } catch (const error& fault) {
+        if (fault.code() != reply_code::access_refused)
+            throw;
+    }
+    control_channel control(pool_);
+    const planned_queue usual =
+        plan_work_queue(queue_, queue_type::quorum, failed_queue_of(queue_));
+    const queue_inspection found = co_await inspect_queue(control, usual);
+    co_return !found.traits.may_be_quorum();
+}
+
 /// A channel whose first message meets a quorum queue without a leader is refused all further ones
 /// until the old leader's node is back. Source: RabbitMQ 3.10.8, rabbit_fifo_client.erl, enqueue/3.
 asio::awaitable<void> doubtful_tasks::prepare_another_try() {
     const bool was_in_vain = std::any_of(
         tasks_.begin(), tasks_.end(), [](const task& each) { return each.last == attempt::blind; });
-    if (!was_in_vain || answer_ == answer::filled) {
+    if (!was_in_vain || has_answered()) {
         backoff_.reset();
     } else {
         const error silence(failure{make_error_code(errc::request_timed_out)});
@@ -79,15 +134,16 @@ asio::awaitable<void> doubtful_tasks::prepare_another_try() {
 
 /// An exchange returns a message by itself; a queue has to answer before it can refuse one.
 doubtful_tasks::attempt doubtful_tasks::next_attempt(const task& what) const {
-    return answer_ == answer::filled || !is_nacked(what) ? attempt::informed : attempt::blind;
+    return has_answered() || !is_nacked(what) ? attempt::informed : attempt::blind;
 }
 
 /// A queue that had to be asked for again was away.
 doubtful_tasks::finding doubtful_tasks::judge(const task& what) const {
     if (answer_ == answer::none)
         return finding::unknown;
-    const bool has_refused =
-        what.last == attempt::informed && asked_ == 1 && next_attempt(what) == attempt::informed;
+    const bool was_informed = what.last == attempt::informed ||
+                              (what.last == attempt::blind && answer_ == answer::refusing);
+    const bool has_refused = was_informed && asked_ == 1 && next_attempt(what) == attempt::informed;
     return answer_ == answer::gone || has_refused ? finding::was_meant : finding::try_again;
 }
 

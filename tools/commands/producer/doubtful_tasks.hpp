@@ -1,6 +1,7 @@
 #pragma once
 
 #include <common/io/wake_up.hpp>
+#include <queues/broker/connection_pool.hpp>
 #include <queues/broker/connection_watch.hpp>
 
 #include <taskwire/client.hpp>
@@ -10,6 +11,7 @@
 #include <chrono>
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -19,7 +21,7 @@ namespace taskwire::tools::producer {
 /// now, because its node is down or it has no leader: then they wait here until it is back, for as
 /// long as --reconnect allows. Since the broker may answer for the queue only then, each gets
 /// another try, until the queue itself has refused one. *Lifetimes*: it must outlive its coroutine;
-/// the watch is borrowed. *Thread safety*: none; everything on the strand.
+/// the pool and the watch are borrowed. *Thread safety*: none; everything on the strand.
 class doubtful_tasks {
   public:
     enum class attempt {
@@ -46,7 +48,7 @@ class doubtful_tasks {
         std::function<asio::awaitable<void>()> change_channel;
     };
 
-    doubtful_tasks(const strand& executor, connection_watch& watch, std::string queue,
+    doubtful_tasks(connection_pool& pool, connection_watch& watch, std::string queue,
                    handlers tell);
     doubtful_tasks(const doubtful_tasks&) = delete;
     doubtful_tasks& operator=(const doubtful_tasks&) = delete;
@@ -60,23 +62,30 @@ class doubtful_tasks {
     enum class answer {
         none,
         gone,
-        empty, // or without a leader, which would count the messages
+        empty,    // or without a leader, which would count the messages
+        consumed, // empty, but with consumers
         filled,
+        refusing, // empty, and it has nacked another try itself
     };
 
     asio::awaitable<void> find_queue(client on);
     asio::awaitable<void> ask(client on);
+    asio::awaitable<bool> is_refusing(client broker, answer before);
+    asio::awaitable<bool> is_classic(client broker);
     asio::awaitable<void> prepare_another_try();
+    bool has_answered() const { return answer_ == answer::filled || answer_ == answer::refusing; }
     attempt next_attempt(const task& what) const;
     finding judge(const task& what) const;
 
-    strand strand_;
+    connection_pool& pool_;
     connection_watch& watch_;
     std::string queue_;
     handlers tell_;
     std::vector<task> tasks_;
     int asked_ = 0;
     answer answer_ = answer::none;
+    std::chrono::steady_clock::time_point tried_at_; // when tasks were last published again
+    std::optional<bool> is_classic_;                 // unknown until the broker has been asked
     wake_up never_woken_;
     proto::growing_pause backoff_{std::chrono::milliseconds{100}, std::chrono::seconds{30}};
 };

@@ -48,7 +48,7 @@ producer::producer(asio::io_context& io, const producer_options& options, const 
                 [this](auto time, auto priority) {
                     return target_.high_priority().choose(time, priority);
                 }),
-      doubtful_(strand_, watch_, options.queue,
+      doubtful_(pool_, watch_, options.queue,
                 {[this](const auto& task, auto found, auto next) { on_found(task, found, next); },
                  [this](const error& why) { on_lost(advise(why, context_)); },
                  [this] { return change_channel(); }}) {

@@ -358,6 +358,18 @@ class ProducerTest(unittest.TestCase):
         with open(path, "rb") as rejects:
             self.assertEqual(rejects.read(), b"e\n")
 
+    def test_an_empty_classic_queue_nacks_a_task_above_its_limit_in_bytes(self):
+        self.declare(arguments={"x-queue-type": "classic", "x-max-length-bytes": 10, "x-overflow": "reject-publish"})
+        for has_consumer in (False, True):
+            with self.subTest(has_consumer=has_consumer):
+                if has_consumer:
+                    self.channel.queue_purge(self.queue)
+                    self.channel.basic_consume(self.queue, lambda *_: None)
+                done = producer("-W", "1", "--reconnect", "2s", self.queue, "x" * 11, "y" * 11, "small")
+                self.assertEqual(done.code, 1, done.stderr)
+                self.assertRegex(done.last, r"^1 confirmed, 0 returned, 2 nacked, 0 unknown in ")
+                self.assertNotIn("did not answer", done.stderr)
+
     def test_tasks_too_large_for_us(self):
         self.declare()
         done = producer("--max-size", "3", self.queue, stdin=b"abc\nabcd\nab\n")

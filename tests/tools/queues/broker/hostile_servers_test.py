@@ -163,6 +163,19 @@ class Hostile(HostileCase):
 
         self.assertIn("1 confirmed", self.judge(Ending(PRODUCE, Server({PUBLISH: settles})), 0).errors)
 
+    def test_nacks_of_a_queue_that_may_lack_its_leader_are_not_believed(self):
+        channels = []
+
+        def settles(channel):
+            channels.append(channel)
+            return method(channel, (60, 120) if len(channels) < 4 else ACK, struct.pack(">QB", 1, 0))
+
+        quorum = b"invalid arg 'x-stream-offset' for queue 'q' in vhost '/' of queue type rabbit_quorum_queue"
+        said = {PUBLISH: settles, DECLARE: lambda channel: method(channel, DECLARE_OK, short(b"q") + bytes(8)),
+                CONSUME: lambda channel: closing(CHANNEL_CLOSE, channel, 406, quorum)}
+        ending = Ending([*PRODUCE, "--reconnect", "1m"], Server(said, version=b"4.3.5"))
+        self.assertIn("1 confirmed", self.judge(ending, 0).errors)
+
     def test_a_task_may_not_either(self):
         said = {CONSUME: lambda channel: [SAID[CONSUME](channel), delivery(channel, 1, RUDE, RUDE)],
                 ACK: lambda channel: closing(CLOSE, 0, 320, RUDE)}
