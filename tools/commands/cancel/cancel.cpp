@@ -265,6 +265,12 @@ class canceller {
         if (!overtaken_queue_.empty() && !check_overtaking(log, overtaken_queue_, search_) &&
             exit_status == 0)
             exit_status = to_int(exit_code::temporary);
+        if (source_ == queue_ && pass_->may_have_missed_low_priorities() &&
+            !search_.has_found_named_ids()) {
+            warn_of_low_priorities(log, *pass_, queue_);
+            if (exit_status == 0)
+                exit_status = to_int(exit_code::temporary);
+        }
         if (chained_count_ > 0)
             log.important_warning(fmt::format(
                 "not cancelled: {} that --then seems to have chained from a selected id; give "
@@ -277,8 +283,6 @@ class canceller {
             log.info("taskwire failed lists the tasks that have already failed or been cancelled");
             exit_status = to_int(exit_code::failed_tasks);
         }
-        if (search_.found_count() == 0 && source_ == queue_)
-            warn_of_low_priorities(log, *pass_, queue_);
         if (exit_status == 0 && !has_reached_all && !options_.selection.ids)
             exit_status = to_int(exit_code::temporary);
         if (counts_.empty())

@@ -68,8 +68,18 @@ class UrgentArrivals(SelectionCase):
             for timestamp in (1, LATER):
                 self.channel.queue_purge(self.queue)
                 self.publish(*numbers(3), timestamp=timestamp)
-                err = self.taskwire(*command, "--match", "wanted")[1]
+                status = 75 if command[0] == "cancel" and timestamp == LATER else 0
+                err = self.taskwire(*command, "--match", "wanted", expect=status)[1]
                 self.assertEqual("lower priority" in err, timestamp == LATER, err)
+
+    def test_cancel_fails_after_it_has_read_arrivals_unless_it_has_all_ids(self):
+        for selection, status in ((["--match", "wanted"], 75), (["a", "b"], 75), (["a"], 0)):
+            self.channel.queue_purge(self.queue)
+            self.publish("wanted", message_id="a", timestamp=1)
+            self.publish("new", timestamp=LATER)
+            err = self.taskwire("cancel", "-y", self.queue, *selection, expect=status)[1]
+            self.assertEqual("lower priority" in err, status == 75, err)
+            self.assertEqual(self.bodies(self.failed), ["wanted"])
 
     def test_arrivals_with_the_priority_of_the_first_tasks(self):
         self.publish(*numbers(20), priority=9, timestamp=1)
