@@ -17,7 +17,7 @@ producer            | 1           | 2        | 5           | 25           |     
 worker              | 2           | 4+1j+1q  | 12+1j+4f+2s | 50+1t+10f+2s | 10   | 2+3q+0.1s | 0
 + several queues    |             | -1j+2q   | 8q          | 20q+4t+5qs   | 5    |           |
 + channel limit hit |             |          |             |              |      | 2q        |
-+ --exit-when-empty |             | 7q       | 30q+14qs    | -15          |      | 7q        |
++ --exit-when-empty |             | 7q       | 30q+14qs    | 18q          |      | 49q       |
 + --batch           |             | 3        | 4           | 20-0.9t+4s   |      |           |
 + --prefetch        |             |          |             | -0.9t        |      |           |
 + --reply           |             |          |             | 10           |      |           |

@@ -30,7 +30,8 @@ class FirstMistakes(AdminCase):
         self.assertIn("--url", self.hear(self.start("--reconnect", "10s", self.queue, "cat"), "worker: is RabbitMQ"))
 
     def test_a_new_queue_comes_with_advice_for_other_clients(self):
-        self.assertIn(f"declare '{self.queue}' passively", self.work("--exit-when-empty", self.queue, "cat")[1])
+        self.assertIn(f"declare '{self.queue}' passively",
+                      self.work("--create", "--exit-when-empty", self.queue, "cat")[1])
 
     def test_a_suggested_command_reaches_the_same_broker(self):
         for option, content in (("--url-file", self.broker), ("--config", "url = " + self.broker)):

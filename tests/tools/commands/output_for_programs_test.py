@@ -155,7 +155,7 @@ class Status(OutputCase):
         self.given("a", "b")
         first, second = self.json_of("status", "--json", self.queue, self.queue + "-none", expect=78)
         self.assert_has({"queue": self.queue, "state": "available", "ready": 2, "running": 0, "prefetched": 0,
-                         "waiting": 0, "failed": 0, "paused": False, "consumers": 0, "other_consumers": 0,
+                         "waiting": None, "failed": 0, "paused": False, "consumers": 0, "other_consumers": 0,
                          "silent_workers": 0, "workers": []}, first)
         self.assert_has({"queue": self.queue + "-none", "state": "missing", "ready": None, "workers": []}, second)
 

@@ -259,9 +259,7 @@ asio::awaitable<std::vector<audit::rung>> audit::find_unused(std::string queue) 
         const auto listing = co_await stats::vhost_listing::read(*api_, prefixes);
         std::ranges::copy(listing.timer_queues_of(queue), std::back_inserter(names));
     } else {
-        std::vector<std::chrono::milliseconds> times = round_delays();
-        std::ranges::copy(options_.former_delays, std::back_inserter(times));
-        for (const auto time : with_delay_queue_times(times))
+        for (const auto time : with_delay_queue_times(with_round_delays(options_.former_delays)))
             for (const retry_priority priority : priorities_of(options_))
                 names.push_back(retry_queue_name(queue, time, priority));
     }

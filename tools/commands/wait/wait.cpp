@@ -147,6 +147,8 @@ class waiter {
             if (!tolerates(fault.reason()))
                 throw;
         } catch (const error& fault) {
+            for (auto& each : hidden_)
+                each.second.on_outage(std::chrono::steady_clock::now());
             if (!tolerates(advise(fault, session_.context({}))))
                 throw;
         }
@@ -168,8 +170,8 @@ class waiter {
                 continue;
             completion_.reset();
             session_.log().warning_once(fmt::format(
-                "tasks came due, but did not return to '{}'; if it was full, the broker "
-                "tries again within three minutes; still waiting",
+                "tasks came due, but did not return to '{}'; if it was full or unavailable, the "
+                "broker tries again within three minutes; still waiting",
                 each.queue));
         }
     }

@@ -29,7 +29,7 @@ asio::awaitable<queue_counts> queue_counter::read(std::string queue) {
     co_return counts;
 }
 
-asio::awaitable<queue_answer> queue_counter::survey(std::string queue) {
+asio::awaitable<queue_answer> queue_counter::survey(std::string queue, proof demand) {
     side_channel request_channel(pool_.control());
     try {
         request_channel = co_await pool_.open_side_channel(request_risk::without_leader);
@@ -37,7 +37,7 @@ asio::awaitable<queue_answer> queue_counter::survey(std::string queue) {
         co_return no_count{
             advise(fault, make_advice_context({}, request_channel.broker(), queue)).problem};
     }
-    queue_answer answer = co_await tools::survey(request_channel, queue);
+    queue_answer answer = co_await tools::survey(request_channel, queue, demand);
     co_return answer;
 }
 

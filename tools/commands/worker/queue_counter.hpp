@@ -29,9 +29,11 @@ class queue_counter {
     /// run.
     bool lacks_connection() const { return pool_.is_sharing(purpose::control); }
     /// Counts a queue's messages, and trusts a zero only from the leader; see tools::survey.
-    asio::awaitable<queue_answer> survey(std::string queue);
+    asio::awaitable<queue_answer> survey(std::string queue, proof demand);
+    /// Uses few channels, because workers often finish together, and share their user's limit.
     asio::awaitable<queue_answers> survey_in_parallel(const std::vector<std::string>& queues) {
-        return tools::survey_in_parallel(pool_.control(), queues, proof::none);
+        constexpr std::size_t queues_per_channel = 14;
+        return tools::survey_in_parallel(pool_.control(), queues, proof::none, queues_per_channel);
     }
     /// Keeps the queue from expiring: sends a basic.get, which restarts the timer of an `expires`
     /// policy.

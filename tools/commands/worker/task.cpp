@@ -30,6 +30,7 @@ scheduling::task_facts facts_of(const delivery& task, const std::string& id,
     result.marks = crash_marks_of(task);
     result.is_again = is_redelivered(task);
     result.delay = delay_of(task, std::chrono::system_clock::now());
+    result.has_waited = has_waited(task);
     if (must_be_known)
         result.identity = identify(task);
     if (const std::string_view lease = lease_of(task); is_lease_of(queue, lease))

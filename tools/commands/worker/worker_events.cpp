@@ -100,8 +100,7 @@ void worker::on_connection_event(const any_client_event& event) {
         for (pause_watch& each : pauses_)
             each.on_disconnected();
         roll_calls_.stop_listening();
-        if (!lost->why.by_peer) // a node that closes a connection returns its deliveries
-            empty_check_.on_disconnected();
+        empty_check_.on_disconnected(lost->why);
         driver_.receipts().on_disconnected();
         driver_.call(&scheduling::scheduler::on_disconnected);
         for (shared_limit& each : limits_)

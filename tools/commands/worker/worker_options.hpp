@@ -126,6 +126,10 @@ struct worker_options {
     bool fetches_on_demand() const {
         return always_polls || queues.size() > 1 || !shared_limits.empty();
     }
+    /// A new queue is empty, so with --exit-when-empty a typo in its name would look like success.
+    bool creates_queues() const {
+        return !shared.must_exist && (!exit_when_empty || shared.create || !shared.bind.empty());
+    }
     char terminator() const { return null_terminated ? '\0' : '\n'; }
 };
 

@@ -195,12 +195,14 @@ void add_shared_options(command_table& to, shared_options& options, const shared
              takes::parsed("TIME", options.reconnect, parse_reconnect,
                            spell_reconnect(*which.reconnect), {"forever", "no"}),
              "How long to keep trying to connect", "TIME can also be forever or no."});
-        queue.options = {{"--create", takes::nothing(options.create),
-                          which.creates_queue ? "Create the queue if it is missing (the default)"
-                                              : "Create the queue if it is missing"},
-                         {"--must-exist", takes::nothing(options.must_exist),
-                          which.creates_queue ? "Exit if the queue is missing"
-                                              : "Exit if the queue is missing (the default)"}};
+        queue.options = {
+            {"--create", takes::nothing(options.create),
+             which.creates_queue
+                 ? "Create the queue if it is missing (the default without --exit-when-empty)"
+                 : "Create the queue if it is missing"},
+            {"--must-exist", takes::nothing(options.must_exist),
+             which.creates_queue ? "Exit if the queue is missing"
+                                 : "Exit if the queue is missing (the default)"}};
     }
     if (which.reconnect || which.has_bind)
         queue.options.push_back(

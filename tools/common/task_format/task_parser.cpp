@@ -147,6 +147,11 @@ delay_left delay_of(const delivery& task, std::chrono::system_clock::time_point 
     return remaining_delay(*not_before - since_1970, note, retry_queue_exit_of(task));
 }
 
+bool has_waited(const delivery& task) {
+    const auto last_exit = retry_queue_exit_of(task);
+    return last_exit && last_exit->time.count() > 0;
+}
+
 std::optional<std::chrono::milliseconds> end_of_wait(const delivery& task) {
     if (const auto noted = time_in(task, wait_end_header))
         return noted;

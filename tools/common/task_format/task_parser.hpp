@@ -37,6 +37,9 @@ std::uint64_t lease_turn_of(const delivery& task);
 /// How long the task must still wait.
 delay_left delay_of(const delivery& task, std::chrono::system_clock::time_point now);
 
+/// True if the task has come from a retry queue.
+bool has_waited(const delivery& task);
+
 /// This header stores the result of end_of_wait() on a copy of a waiting task, if the copy's
 /// `expiration` no longer covers the whole wait. Like all x-death headers, this header is dropped
 /// from later copies.

@@ -10,7 +10,7 @@
 namespace taskwire::tools {
 
 asio::awaitable<bool> request_in_parallel(control_channel& control, std::vector<std::string> queues,
-                                          queue_request request) {
+                                          queue_request request, std::size_t queues_per_channel) {
     constexpr std::size_t channel_count_max = 8; // workers share the user's channel limit
     connection_pool& pool = control.pool();
     const auto may_overflow = [&pool](const std::string& name) {
@@ -39,7 +39,8 @@ asio::awaitable<bool> request_in_parallel(control_channel& control, std::vector<
         }
     };
     wake_up finished(pool.executor());
-    const std::size_t channel_count = std::min((queues.size() + 1) / 2, channel_count_max);
+    const std::size_t channel_count =
+        std::min((queues.size() + queues_per_channel - 1) / queues_per_channel, channel_count_max);
     std::size_t finished_count = 0;
     for (std::size_t each = 0; each < channel_count; ++each)
         asio::co_spawn(pool.executor(), use_one_channel(), [&](const std::exception_ptr& fault) {
@@ -55,7 +56,8 @@ asio::awaitable<bool> request_in_parallel(control_channel& control, std::vector<
 }
 
 asio::awaitable<queue_answers> survey_in_parallel(control_channel& control,
-                                                  std::vector<std::string> queues, proof demand) {
+                                                  std::vector<std::string> queues, proof demand,
+                                                  std::size_t queues_per_channel) {
     queue_answers answers;
     const queue_request ask = [&](side_channel channel, std::string name) -> asio::awaitable<bool> {
         const auto timeout_at = std::chrono::steady_clock::now() + connection_pool::answer_time_max;
@@ -66,7 +68,7 @@ asio::awaitable<queue_answers> survey_in_parallel(control_channel& control,
             answers.emplace(name, answer);
         co_return is_known;
     };
-    co_await request_in_parallel(control, std::move(queues), ask);
+    co_await request_in_parallel(control, std::move(queues), ask, queues_per_channel);
     co_return answers;
 }
 

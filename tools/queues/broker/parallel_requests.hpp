@@ -2,6 +2,7 @@
 
 #include <queues/broker/queues.hpp>
 
+#include <cstddef>
 #include <functional>
 #include <map>
 #include <string>
@@ -15,9 +16,11 @@ namespace taskwire::tools {
 /// A request for one queue. It fails by returning false or throwing taskwire::error.
 using queue_request = std::function<asio::awaitable<bool>(side_channel, std::string)>;
 
-/// Returns true if the request has succeeded for all queues.
+/// Returns true if the request has succeeded for all queues. It opens a channel for every
+/// `queues_per_channel` queues, and at most eight.
 asio::awaitable<bool> request_in_parallel(control_channel& control, std::vector<std::string> queues,
-                                          queue_request request);
+                                          queue_request request,
+                                          std::size_t queues_per_channel = 2);
 
 using queue_answers = std::map<std::string, queue_answer>;
 
@@ -28,6 +31,7 @@ inline bool is_missing_in(const queue_answers& answers, const std::string& queue
 /// Runs survey() for each queue. The result has only queues that were counted, are missing, or have
 /// timed out.
 asio::awaitable<queue_answers> survey_in_parallel(control_channel& control,
-                                                  std::vector<std::string> queues, proof demand);
+                                                  std::vector<std::string> queues, proof demand,
+                                                  std::size_t queues_per_channel = 2);
 
 } // namespace taskwire::tools

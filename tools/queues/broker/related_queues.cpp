@@ -6,16 +6,17 @@
 
 namespace taskwire::tools {
 
-std::vector<std::chrono::milliseconds> round_delays() {
+std::vector<std::chrono::milliseconds>
+with_round_delays(std::vector<std::chrono::milliseconds> delays) {
     using namespace std::chrono_literals;
-    std::vector<std::chrono::milliseconds> result{100ms, 200ms, 250ms, 500ms};
+    delays.insert(delays.end(), {100ms, 200ms, 250ms, 500ms});
     for (const int count : {1, 2, 3, 4, 5, 6, 8, 10, 12, 15, 20, 25, 30, 40, 45, 90}) {
-        result.push_back(count * 1s);
-        result.push_back(count * 1min);
+        delays.push_back(count * 1s);
+        delays.push_back(count * 1min);
     }
     for (const int count : {1, 2, 3, 4, 5, 6, 8, 10, 12, 24, 48, 72, 168})
-        result.push_back(count * 1h);
-    return result;
+        delays.push_back(count * 1h);
+    return delays;
 }
 
 std::vector<std::string> retry_queues_of(const std::string& queue,

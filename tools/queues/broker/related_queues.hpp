@@ -10,10 +10,11 @@
 /// The names of the queues that belong to a work queue. status_reader finds out which exist.
 namespace taskwire::tools {
 
-/// Common delays, which are tried to find the retry queues if the workers' --retry is unknown. The
-/// list is short, because the broker logs an error for each queue that is missing.
+/// Adds the round delays, which are tried to find the retry queues of workers whose --retry is
+/// unknown. The list is short, because the broker logs an error for each queue that is missing.
 /// docs/operating.md lists the delays.
-std::vector<std::chrono::milliseconds> round_delays();
+std::vector<std::chrono::milliseconds>
+with_round_delays(std::vector<std::chrono::milliseconds> delays);
 
 /// The names of all retry queues that `queue` can have: for `delays`, for the default retry delays,
 /// and for delayed tasks.

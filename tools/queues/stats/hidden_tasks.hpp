@@ -2,9 +2,11 @@
 
 #include <queues/stats/queue_status.hpp>
 
+#include <algorithm>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <set>
 #include <string>
@@ -32,6 +34,8 @@ class hidden_tasks {
     /// it, because the counts of one sample are read at different moments. Once is_overdue(), the
     /// missing tasks are assumed to have been purged.
     void add(const queue_status& sample, time_point now);
+    /// Call this if the broker could not be reached for a sample.
+    void on_outage(time_point now);
 
     std::uint64_t size() const { return count_; }
     /// True if the broker would have returned the hidden tasks to their queue by now.
@@ -46,15 +50,48 @@ class hidden_tasks {
         bool operator==(const balance&) const = default;
     };
 
+    struct worker_counts {
+        std::uint64_t done = 0;
+        std::uint64_t retried = 0;
+    };
+
     void believe(const balance& next, time_point now);
 
-    std::set<std::string> workers_;
+    std::set<std::string> workers_;                // those of the last complete sample
+    std::map<std::string, worker_counts> reports_; // the last one of each worker, by its id
     balance last_;
     std::size_t streak_ = 0; // how many consecutive samples have had the counts in last_
     std::optional<balance> believed_;
     /// True if, since believed_ was last set, a sample has shown both a new balance and ready
     /// tasks.
     bool had_backlog_ = false;
+    /// Set by an outage, and cleared by the first balance that is believed after this time.
+    std::optional<time_point> recovered_at_;
+    std::uint64_t count_ = 0;
+    time_point hidden_until_;
+};
+
+/// The same rule for a worker, which has no totals: it sees the retry queues, and its own
+/// deliveries. The tasks that were waiting before an outage may be hidden until as many have
+/// returned to this worker, or until hidden_tasks::time_max after the outage.
+class awaited_tasks {
+  public:
+    using time_point = hidden_tasks::time_point;
+
+    /// At least `waiting` tasks are in the retry queues.
+    void on_waiting(std::uint64_t waiting) { count_ = std::max(count_, waiting); }
+    /// The worker has moved a task to a retry queue, whose return must not count for a hidden one.
+    void on_retried(time_point now) { count_ += may_be_hidden(now) ? 1 : 0; }
+    /// A task has come from a retry queue to this worker.
+    void on_returned();
+    /// Call this whenever the broker or the queue is seen to be unavailable, and when it is back.
+    void on_outage(time_point now);
+    /// Call this when all queues are empty. Returns false if the worker must still wait.
+    bool conclude(time_point now);
+
+  private:
+    bool may_be_hidden(time_point now) const { return now < hidden_until_; }
+
     std::uint64_t count_ = 0;
     time_point hidden_until_;
 };

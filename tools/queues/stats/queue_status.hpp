@@ -25,7 +25,7 @@ enum class queue_state { available, missing, unavailable, forbidden };
 enum class rigor {
     light,  // counts of zero are not verified
     usual,  // zeros are verified with basic.get, unless the workers make them plausible
-    proven, // all zeros are verified, and the retry queues of round_delays() are tried
+    proven, // all zeros are verified, and the round delays are tried
     /// Like proven, and queues that were missing are checked again. An empty work queue is verified
     /// even if it has consumers; see proof::always.
     exhaustive,

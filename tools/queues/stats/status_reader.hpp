@@ -26,7 +26,7 @@ struct reader_options {
     bool counts_leftovers = false;
     /// Also count the failed queues that the workers report.
     bool follows_workers = false;
-    /// Try the retry queues of round_delays() at every rigor.
+    /// Try the round delays at every rigor.
     bool tries_round_delays = false;
     /// Called with each status once its workers and ready tasks are known, and may change the
     /// status. If the callback returns false, the retry, lease and failed queues are not counted,

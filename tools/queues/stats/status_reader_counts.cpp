@@ -5,7 +5,6 @@
 #include <queues/broker/related_queues.hpp>
 
 #include <algorithm>
-#include <iterator>
 #include <utility>
 
 namespace taskwire::tools::stats {
@@ -69,9 +68,8 @@ bool status_reader::is_count_contradicted(const queue_status& status, rigor effo
 /// task is left out. If a worker or consumer has not answered, all lease queues are left out,
 /// because any of them may belong to a task that it is running.
 std::set<std::string> status_reader::timer_queues_of(const queue_status& status, bool guesses) {
-    std::vector<std::chrono::milliseconds> delays = options_.retries.times;
-    if (guesses)
-        std::ranges::copy(round_delays(), std::back_inserter(delays));
+    const auto delays =
+        guesses ? with_round_delays(options_.retries.times) : options_.retries.times;
     std::set<std::string> result = histories_[status.queue].timer_queues;
     result.merge(listing_.timer_queues_of(status.queue));
     for (const std::string& name : retry_queues_of(status.queue, delays, facts_))
@@ -105,7 +103,7 @@ asio::awaitable<void> status_reader::count_other_tasks(queue_status& status, rig
     for (const auto& each : status.retry_queues)
         known.timer_queues.insert(each.first);
     if (guesses && status.waiting) {
-        // Try the queues of round_delays() on later reads only if `has_guessed` is false. It
+        // Try the round delays on later reads only if `has_guessed` is false. It
         // becomes true after the very first guess, and after that only with an exhaustive read,
         // because other reads do not ask again for queues that were missing.
         known.has_guessed =

@@ -147,6 +147,7 @@ std::string render_text(const std::vector<queue_status>& queues) {
 std::string render_json(const queue_status& status) {
     using object = nlohmann::ordered_json;
     const auto or_null = [](const auto& value) { return value ? object(*value) : object(); };
+    const bool may_be_waiting = status.waiting == 0U && status.is_lower_bound();
     object workers = object::array();
     for (const worker_report& each : status.workers)
         workers.push_back(to_json(each));
@@ -156,7 +157,7 @@ std::string render_json(const queue_status& status) {
                        {"ready", or_null(status.ready)},
                        {"running", or_null(status.total(&worker_report::running))},
                        {"prefetched", or_null(status.total(&worker_report::prefetched))},
-                       {"waiting", or_null(status.waiting)},
+                       {"waiting", may_be_waiting ? object() : or_null(status.waiting)},
                        {"failed", or_null(status.failed)},
                        {"paused", or_null(status.is_paused)},
                        {"consumers", or_null(status.consumers)},

@@ -89,7 +89,8 @@ class PeekOrder(SelectionCase):
 
     def test_a_queue_with_another_failed_queue_is_ours(self):
         self.addCleanup(self.channel.queue_delete, self.queue + "-dead")
-        self.work("--exit-when-empty", "--no-roll-call", "--failed-queue", self.queue + "-dead", self.queue, "true")
+        self.work("--create", "--exit-when-empty", "--no-roll-call", "--failed-queue", self.queue + "-dead", self.queue,
+                  "true")
         self.taskwire("producer", self.queue, "a")
         self.assertEqual(self.peek(), ["a"])
 

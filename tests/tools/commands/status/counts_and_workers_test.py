@@ -93,7 +93,7 @@ class Status(AdminCase):
         self.assertEqual((found["state"], found["ready"]), ("missing", None))
         self.assertFalse(self.exists(self.queue) or self.exists(self.queue + ".roll-call"))
         self.produce("task")
-        self.until_status(ready=1, running=0, waiting=0, failed=0, workers=0)
+        self.until_status(ready=1, running=0, waiting=None, failed=0, workers=0)
         self.assertFalse(self.take()[0].redelivered)
 
     def test_fifty_workers_answer_and_a_suspended_one_is_reported(self):

@@ -37,7 +37,7 @@ class Topology(WorkerCase):
         self.assertEqual(list(self.states("--priorities")), [*self.states(), *map(self.high_rung, RUNGS)])
 
     def test_what_a_worker_has_made_is_as_planned(self):
-        self.work("--exit-when-empty", self.queue, "cat")
+        self.work("--create", "--exit-when-empty", self.queue, "cat")
         states = self.states()
         self.assertEqual((states[self.queue], states[self.failed]), ("as planned", "as planned"))
 
@@ -58,7 +58,7 @@ class Topology(WorkerCase):
         until(lambda: set(self.states("--retry", "5s").values()) == {"as planned"}, "all queues")
 
     def test_prune_deletes_only_what_is_unused_and_empty(self):
-        self.work("--exit-when-empty", self.queue, "cat")
+        self.work("--create", "--exit-when-empty", self.queue, "cat")
         for each in (1_000, 5_000, 7_000):
             self.channel.queue_declare(self.rung(each), durable=True,
                                        arguments=self.rung_arguments(each))

@@ -1,11 +1,14 @@
-"""taskwire wait returns when no task is ready, running or waiting, and says why it still waits."""
+"""taskwire wait and --exit-when-empty end only when no task is left, and say why they still wait."""
 import os
 import pty
 import subprocess
 
+import pika
+
 import worker_support
 from admin_support import WITHIN, AdminCase
 from harness.process import spawn
+from method_proxy import MethodProxy
 from terminal import needs_terminal, shown_on
 from worker_support import until
 
@@ -127,6 +130,107 @@ class Wait(AdminCase):
         self.start_waiting(stderr=stderr, env=os.environ | {"TERM": "xterm"})
         os.close(stderr)
         self.assertIn(b"0 ready, 0 running, 0 waiting", shown_on(screen))
+
+
+class ExitWhenEmpty(AdminCase):
+    rungs_ms = (300_000,)
+
+    def test_a_missing_queue_is_created_only_on_request(self):
+        self.assertRegex(self.work("--exit-when-empty", self.queue, "true", expect=78)[1],
+                         f"(?s)'{self.queue}' does not exist.*--create")
+        self.assertFalse(self.exists(self.queue) or self.exists(self.failed))
+        for option in ("--create", "--bind=amq.topic:" + self.queue):
+            self.assertIn("created queue", self.work("--exit-when-empty", option, self.queue, "true")[1])
+            self.channel.queue_delete(self.queue)
+
+    def test_it_finds_the_retry_of_a_worker_with_another_round_delay(self):
+        self.produce("task")
+        self.work("--once", "--retry", "5m", self.queue, "false", expect=75)
+        self.assertIsNone(self.status()["waiting"])
+        self.assertEqual(self.status("--retry", "5m")["waiting"], 1)
+        worker = self.start("--exit-when-empty", self.queue, "cat")
+        self.hear(worker, f"retries in '{self.rung(300_000)}'")
+        self.taskwire("move", "--retries", self.queue)
+        self.assertEqual(self.finish(worker, 0)[0], b"task\n")
+
+
+class Outages(AdminCase):
+    rungs_ms = (600_000,)
+
+    def setUp(self):
+        super().setUp()
+        self.produce()
+        self.channel.confirm_delivery()
+
+    def on_server(self, call):
+        """Evaluates Erlang in which `S` is the queue's only Raft server."""
+        return self.rabbitmqctl("eval", f"S = {{'%2F_{self.queue}', node()}}, {call}.")
+
+    def given_retry(self):
+        self.channel.queue_declare(self.rung(600_000), durable=True, arguments=self.rung_arguments(600_000))
+        self.channel.basic_publish("", self.rung(600_000), b"task", pika.BasicProperties(headers={"task-attempt": 2}))
+
+    def end_its_wait(self):
+        method = self.channel.basic_get(self.rung(600_000))[0]
+        self.channel.basic_reject(method.delivery_tag, requeue=False)
+
+    def hide_retry_from(self, process):
+        self.on_server("ok = ra:stop_server(quorum_queues, S)")
+        try:
+            self.end_its_wait()
+            self.hear(process, f"'{self.queue}' has no responsive leader")
+        finally:
+            self.on_server("ok = ra:restart_server(quorum_queues, S)")
+
+    def start_behind_proxy(self, *command):
+        self.proxy = MethodProxy(self.broker)
+        self.addCleanup(self.proxy.stop)
+        return spawn(self, self.command("--exit-when-empty", self.queue, *command, url=self.proxy.url),
+                     stdout=subprocess.PIPE, stderr=subprocess.PIPE)
+
+    def test_wait_allows_for_a_retry_that_came_due_without_a_leader(self):
+        self.given_retry()
+        waiting = spawn(self, self.program("wait", self.queue), stderr=subprocess.PIPE)
+        self.hear(waiting, "no worker is taking tasks")
+        self.hide_retry_from(waiting)
+        self.hear(waiting, "tasks came due, but did not return")
+
+    def test_a_worker_allows_for_a_retry_that_came_due_without_a_leader(self):
+        self.given_retry()
+        worker = self.start("--exit-when-empty", self.queue, "cat")
+        self.hear(worker, "waiting for the delayed tasks and retries")
+        self.hide_retry_from(worker)
+        self.hear(worker, "waiting up to four minutes")
+
+    def test_a_worker_waits_after_a_lost_connection_only_until_the_retry_is_back(self):
+        self.given_retry()
+        worker = self.start_behind_proxy("cat")
+        self.hear(worker, "waiting for the delayed tasks and retries")
+        self.proxy.reset_connections()
+        self.hear(worker, "reconnected")
+        held = self.channel.basic_get(self.rung(600_000))[0]  # now it is in no count
+        self.hear(worker, "waiting up to four minutes")
+        self.channel.basic_reject(held.delivery_tag, requeue=False)
+        self.assertEqual(self.finish(worker, 0)[0], b"task")
+
+    def test_an_outage_without_retries_does_not_hold_up_a_worker(self):
+        gate = self.gate()
+        self.produce("task")
+        worker = self.start_behind_proxy("--shell", gate.shell())
+        gate.await_begun()
+        self.proxy.reset_connections()
+        self.hear(worker, "reconnected")
+        gate.let_go()
+        self.assertNotIn("waiting up to", self.finish(worker, 0)[1])
+
+    def test_a_worker_does_not_believe_a_leader_without_a_majority(self):
+        gate = self.gate()
+        self.produce("task")
+        worker = self.start("--exit-when-empty", self.queue, "--shell", gate.shell())
+        gate.await_begun()
+        self.on_server("{ok, _, _} = ra:add_member(S, {absent, node()}, 2000)")
+        gate.let_go()
+        self.hear(worker, f"cannot know whether '{self.queue}' is empty")
 
 
 if __name__ == "__main__":

@@ -97,6 +97,7 @@ class Queues(SupplyCase):
 
     def test_each_queue_has_its_own_rungs_and_failed_queue(self):
         self.addCleanup(self.channel.queue_delete, self.other + ".retry.100")
+        self.fill(self.queue, [])
         self.fill(self.other, ["bad"])
         done = self.lines(*self.both, "--retry", "100ms", "--exit-when-empty", "--", "sh", "-c",
                           "echo $TASK_QUEUE $TASK_ATTEMPT; exit 3", expect=1)

@@ -195,7 +195,7 @@ class Commands(WorkerCase):
         self.assertNotIn("created", err)
 
     def test_a_missing_queue_is_created_and_keeps_what_it_is_given(self):
-        _, err = self.work("--exit-when-empty", self.queue, "cat")
+        _, err = self.work("--create", "--exit-when-empty", self.queue, "cat")
         self.assertIn(f"created queue '{self.queue}', and '{self.failed}'", err)
         self.publish(b"task")
         self.until_count(1)

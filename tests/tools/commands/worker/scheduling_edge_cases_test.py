@@ -196,6 +196,7 @@ class Consumers(SchedulingCase):
 class SpecialQueues(SchedulingCase):
     def test_an_auto_delete_queue_outlives_a_rate_several_queues_and_the_breaker(self):
         fails_once = f"{self.record}; [ $(wc -l <{self.ledger}) != 1 ]"
+        self.fill(self.other, [])
         for options, status in ((("--rate", "5/s", self.queue), 0), (self.both, 0), ((*self.both, "--batch", "20"), 0),
                                 (("--breaker", "1", "--retry", "none", self.queue), 1)):
             with self.subTest(options=options):

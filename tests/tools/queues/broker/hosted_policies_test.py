@@ -98,7 +98,7 @@ class Scenario:
 
     def publish(self):
         """Returns the tasks that the broker has taken."""
-        self.taskwire("worker", "--exit-when-empty", self.queue)  # creates the queues
+        self.taskwire("worker", "--create", "--exit-when-empty", self.queue)
         channel = self.connection.channel()
         channel.queue_declare(self.failed + ".dropped", durable=True)
         channel.confirm_delivery()
@@ -184,7 +184,7 @@ class Policies(ApiCase):
 
     def look(self, policy, times):
         queue = f"{NAME}-{policy}-failed"
-        run_taskwire("worker", "--exit-when-empty", queue)
+        run_taskwire("worker", "--create", "--exit-when-empty", queue)
         for name in (queue, queue + ".failed"):
             self.addCleanup(self.channel.queue_delete, name)
         tasks = [f"task-{number}" for number in range(5)]

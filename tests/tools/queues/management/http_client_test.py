@@ -69,7 +69,7 @@ class Client(ApiCase):
     def test_the_environment_and_a_config_file_that_workers_share(self):
         config = pathlib.Path(self.folder.name, "config")
         config.write_text(f"api-url = {self.api_url}\n")
-        self.work("--config", str(config), "--exit-when-empty", self.queue, "cat")
+        self.work("--config", str(config), "--create", "--exit-when-empty", self.queue, "cat")
         self.assertIn("no policy", self.taskwire("topology", self.queue, "--config", str(config))[0])
         out, _ = self.taskwire("topology", self.queue, env=os.environ | {"TASKWIRE_API_URL": self.api_url})
         self.assertIn("no policy", out)

@@ -46,4 +46,58 @@ TEST_CASE("tasks are hidden if they vanish as they come due behind a backlog") {
     CHECK(count_after(0, 0, 7) == 0);
 }
 
+TEST_CASE("an outage counts like a backlog, also if the workers are late to return") {
+    hidden_tasks hidden;
+    hidden_tasks::time_point now;
+    const auto count_after = [&](const queue_status& queue) {
+        for (int each = 0; each < 3; ++each)
+            hidden.add(queue, now);
+        return hidden.size();
+    };
+    queue_status queue = mails(0, 40);
+    queue.workers.front().running = 0;
+    queue_status without_worker = queue;
+    without_worker.workers.clear();
+    without_worker.consumers = 0;
+    without_worker.waiting = 1;
+    CHECK(count_after(queue) == 0);
+    SUBCASE("the broker cannot be reached") {
+        hidden.on_outage(now);
+    }
+    SUBCASE("the queue has no leader") {
+        hidden.add({.queue = "mails", .state = queue_state::unavailable}, now);
+    }
+    CHECK(count_after(queue) == 0); // nothing has come due yet
+    CHECK(count_after(without_worker) == 2);
+    queue.waiting = 1;
+    CHECK(count_after(queue) == 2);
+    now += 3min;
+    queue.workers.front().done += 2;
+    CHECK(count_after(queue) == 0);
+    queue.waiting = 0; // purged long after the outage
+    CHECK(count_after(queue) == 0);
+}
+
+TEST_CASE("after an outage, a worker awaits the tasks that were waiting") {
+    awaited_tasks awaited;
+    const awaited_tasks::time_point now;
+    awaited.on_outage(now);
+    awaited.on_waiting(2); // only after the outage
+    CHECK(awaited.conclude(now));
+    awaited.on_waiting(2);
+    awaited.on_outage(now);
+    awaited.on_returned();
+    awaited.on_retried(now);
+    awaited.on_returned();
+    CHECK_FALSE(awaited.conclude(now + 3min));
+    SUBCASE("until they are back") {
+        awaited.on_returned();
+        awaited.on_retried(now); // another worker may take this one
+        CHECK(awaited.conclude(now));
+    }
+    SUBCASE("or overdue") {
+        CHECK(awaited.conclude(now + hidden_tasks::time_max));
+    }
+}
+
 } // namespace taskwire::tools::stats

@@ -22,6 +22,17 @@ TEST_CASE("a count that others may add to is a lower bound, and null in JSON") {
     CHECK(remarks_on(queue).size() == 1);
 }
 
+TEST_CASE("waiting is null in JSON only if its lower bound is zero") {
+    queue_status queue = mails(0, 0);
+    queue.names = name_source::options;
+    CHECK(nlohmann::json::parse(render_json(queue))["waiting"] == 3);
+    queue.waiting = 0;
+    CHECK(queue_rows({queue})[1][3] == "0+");
+    CHECK(nlohmann::json::parse(render_json(queue))["waiting"].is_null());
+    queue.names = name_source::workers;
+    CHECK(nlohmann::json::parse(render_json(queue))["waiting"] == 0);
+}
+
 TEST_CASE("an unavailable queue has no counts") {
     const queue_status queue{.queue = "mails", .state = queue_state::unavailable};
     CHECK(queue_rows({queue})[1] == text_row{"mails", "?", "?", "?", "?", "?", "unavailable"});

@@ -249,7 +249,7 @@ asio::awaitable<void> queue_consumer::cancel_when_quiet(std::uint64_t generation
         if (count >= quiet_check_count_max && !report_.awaits_deliveries())
             break;
         try {
-            const bool is_empty = co_await is_queue_empty();
+            const bool is_empty = co_await is_empty_for(consumer_, queue_.name);
             empty_count = is_empty ? empty_count + 1 : 0;
         } catch (const error&) {
             break; // there is no channel, so no delivery is in transit
@@ -266,8 +266,8 @@ void queue_consumer::send_cancel() {
     report_.on_cancelling();
 }
 
-asio::awaitable<bool> queue_consumer::is_queue_empty() const {
-    return is_empty_for(consumer_, queue_.name);
+asio::awaitable<queue_counts> queue_consumer::read_counts() const {
+    return read_queue_counts(consumer_, queue_.name);
 }
 
 void queue_consumer::release() {

@@ -82,10 +82,9 @@ class queue_consumer {
     bool is_wanted() const { return subscription_.wants(aim::consume); }
     bool is_open() const { return subscription_.is(state::consuming); }
     bool is_running() const { return is_running_; }
-    /// True if the queue has no ready messages. The answer comes after all earlier deliveries to
-    /// this consumer. *Errors*: throws taskwire::error; if the queue is gone, the error also ends
-    /// the consumer.
-    asio::awaitable<bool> is_queue_empty() const;
+    /// The answer comes after all earlier deliveries to this consumer.
+    /// *Errors*: throws taskwire::error; if the queue is gone, the error also ends the consumer.
+    asio::awaitable<queue_counts> read_counts() const;
 
   private:
     using aim = proto::subscription::aim;

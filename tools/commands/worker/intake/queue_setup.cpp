@@ -160,9 +160,13 @@ asio::awaitable<setup_result> set_up(connections& over, work_queue& queue,
         auto flaw = co_await find_flaw(over, queue, options, found);
         if (flaw)
             co_return *flaw;
-    } else if (options.shared.must_exist) {
-        co_return advice{fmt::format("queue '{}' does not exist", queue.name),
-                         "remove --must-exist to have it created", exit_code::configuration};
+    } else if (!options.creates_queues()) {
+        advice missing = missing_queue(queue.name);
+        missing.remedy =
+            options.shared.must_exist
+                ? "remove --must-exist to have it created"
+                : missing.remedy + "; with --exit-when-empty, add --create to create it";
+        co_return missing;
     } else {
         co_await require_exchanges(on, bindings);
         co_await create_failed_queue(on, queue.failed);

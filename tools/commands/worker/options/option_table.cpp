@@ -174,7 +174,8 @@ option_group ending_options(worker_options& out) {
     return {
         "When to exit",
         {{"--exit-when-empty", takes::nothing(out.exit_when_empty), "Exit when no task is left",
-          "The worker also waits for delayed tasks and pending retries."},
+          "The worker also waits for delayed tasks and pending retries. A missing queue is an "
+          "error, unless you give --create or --bind."},
          {"--exit-when-idle", takes::time(out.exit_when_idle), "Exit after TIME without a task",
           "The worker does not wait for delayed tasks or pending retries."},
          {"--max-tasks", takes::number(out.task_count_max), "Exit after N tasks"},

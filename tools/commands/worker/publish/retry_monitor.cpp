@@ -83,14 +83,15 @@ void retry_monitor::on_retry(const std::string& name, std::chrono::milliseconds 
     }
 }
 
-asio::awaitable<bool> retry_monitor::is_empty(retry_queue& which) {
-    const queue_answer answer = co_await counter_.survey(which.name);
+asio::awaitable<std::optional<std::uint32_t>> retry_monitor::count(retry_queue& which,
+                                                                   proof demand) {
+    const queue_answer answer = co_await counter_.survey(which.name, demand);
     if (const auto* none = std::get_if<no_count>(&answer)) {
         if (++which.failure_count == 2 && !counter_.lacks_connection()) {
             log_.warning(fmt::format("cannot check whether tasks are waiting in '{}': {}",
                                      which.name, none->why));
         }
-        co_return false;
+        co_return std::nullopt;
     }
     which.failure_count = 0;
     const auto* counts = std::get_if<queue_counts>(&answer);
@@ -98,15 +99,13 @@ asio::awaitable<bool> retry_monitor::is_empty(retry_queue& which) {
     const auto now = clock::now();
     if (counts == nullptr) {
         on_missing(which.name);
-        co_return true;
+        co_return 0;
     }
     which.due_times.erase(which.due_times.begin(), which.due_times.upper_bound(now));
     co_await renew(which, counts->ready > 0);
-    if (counts->ready > 0) {
+    if (counts->ready > 0)
         moving_until_ = std::max(moving_until_, now + move_time_max);
-        co_return false;
-    }
-    co_return true;
+    co_return counts->ready;
 }
 
 /// An `expires` policy deletes a retry queue with its tasks. Consumers and basic.get put that off,
@@ -141,36 +140,49 @@ void retry_monitor::on_missing(const std::string& name) {
                "this policy keeps it from expiring: " + policy_);
 }
 
-asio::awaitable<void> retry_monitor::find_other_queues() {
+/// Returns the retry queues that may exist, besides the known ones.
+asio::awaitable<std::vector<std::string>> retry_monitor::find_other_queues() {
     const broker_facts facts = co_await counter_.facts();
-    const std::vector<std::string> names = retry_queues_of(queue_, delays_, facts);
+    std::vector<std::string> names = retry_queues_of(queue_, with_round_delays(delays_), facts);
+    for (const std::string& known : known_queues())
+        std::erase(names, known);
     const queue_answers found = co_await counter_.survey_in_parallel(names);
+    std::erase_if(names, [&found](const std::string& name) { return is_missing_in(found, name); });
     for (const std::string& name : names)
-        if (!is_missing_in(found, name))
-            entry_for(name);
+        entry_for(name).is_missing = false;
     has_searched_ = true;
+    co_return names;
 }
 
-/// It searches for other queues only once, and so as late as it can.
-asio::awaitable<bool> retry_monitor::are_empty() {
-    for (std::size_t at = 0;; ++at) {
-        if (at == queues_.size() && !has_searched_)
-            co_await find_other_queues();
-        if (at == queues_.size())
-            co_return !may_be_moving();
-        retry_queue& each = *std::next(queues_.begin(), static_cast<std::ptrdiff_t>(at));
-        if (each.is_missing)
-            continue;
-        const bool has_none = co_await is_empty(each);
-        if (has_none)
-            continue;
-        if (each.failure_count == 0 && each.time >= long_wait)
+asio::awaitable<std::optional<std::uint64_t>>
+retry_monitor::count_all(std::vector<std::string> names) {
+    std::uint64_t total = 0;
+    for (const std::string& name : names) {
+        retry_queue& each = entry_for(name);
+        const auto found = co_await count(each, total > 0 ? proof::none : proof::without_consumers);
+        if (!found)
+            co_return std::nullopt;
+        if (total == 0 && *found > 0 && each.time >= long_wait)
             log_.warning_once(
                 fmt::format("the queue is empty; waiting for the delayed tasks and retries in "
                             "'{}'; --exit-when-idle would not wait for them",
                             each.name));
-        co_return false;
+        total += *found;
     }
+    co_return total;
+}
+
+/// The search for other queues is costly, so it runs only when the known ones are empty. It runs
+/// again after a wait, in which other workers may have created further queues.
+asio::awaitable<std::optional<std::uint64_t>> retry_monitor::count_waiting() {
+    std::optional<std::uint64_t> total = co_await count_all(known_queues());
+    if (total == 0U && !has_searched_) {
+        const std::vector<std::string> others = co_await find_other_queues();
+        total = co_await count_all(others);
+    }
+    if (total > 0U)
+        has_searched_ = false;
+    co_return total == 0U && may_be_moving() ? std::nullopt : total;
 }
 
 /// Shortly before a task is due, because later nobody can tell whether it was lost. A queue that
@@ -191,7 +203,7 @@ asio::awaitable<void> retry_monitor::check() {
     try {
         for (retry_queue& each : queues_)
             if (!each.is_missing && !(is_stopped() && each.due_times.empty()))
-                co_await is_empty(each);
+                co_await count(each, proof::without_consumers);
     } catch (const error& refusal) {
         log_.detail(fmt::format("cannot check the retry queues: {}", refusal.what()));
         is_forbidden_ = true;

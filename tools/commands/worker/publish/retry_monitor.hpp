@@ -6,6 +6,7 @@
 #include <queues/broker/connection_watch.hpp>
 
 #include <chrono>
+#include <cstdint>
 #include <list>
 #include <optional>
 #include <set>
@@ -39,9 +40,9 @@ class retry_monitor : public service {
 
     /// True if a task may be on its way back: for a moment the broker shows it in neither queue.
     bool may_be_moving() const { return clock::now() < moving_until_; }
-    /// True if no task waits in a retry queue or is on its way back. *Errors*: throws
-    /// taskwire::error.
-    asio::awaitable<bool> are_empty();
+    /// Returns a lower bound on the waiting tasks. It is 0 only if no task waits in a retry queue
+    /// or is on its way back, and empty if that is unknown. *Errors*: throws taskwire::error.
+    asio::awaitable<std::optional<std::uint64_t>> count_waiting();
     /// True if tasks of this worker have vanished while they waited.
     bool has_lost_tasks() const { return has_lost_tasks_; }
 
@@ -61,10 +62,12 @@ class retry_monitor : public service {
     };
 
     clock::time_point next_check_at() const;
-    asio::awaitable<bool> is_empty(retry_queue& which);
+    /// Returns nothing if the queue does not answer.
+    asio::awaitable<std::optional<std::uint32_t>> count(retry_queue& which, proof demand);
     asio::awaitable<void> renew(retry_queue& which, bool has_tasks);
     retry_queue& entry_for(const std::string& name);
-    asio::awaitable<void> find_other_queues();
+    asio::awaitable<std::optional<std::uint64_t>> count_all(std::vector<std::string> names);
+    asio::awaitable<std::vector<std::string>> find_other_queues();
 
     queue_counter& counter_;
     const connection_watch& outages_;

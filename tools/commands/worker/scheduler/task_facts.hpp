@@ -26,6 +26,7 @@ struct task_facts {
     bool extends_timeout = true;
     bool is_from_classic_queue = false; // whose consumers cannot ask either
     bool is_cancelled = false;          // by an operator
+    bool has_waited = false;            // it has come from a retry queue
 };
 
 /// Names a task that the scheduler no longer holds.

@@ -27,21 +27,35 @@ advice advise_on_check(const work_queue& queue, const error& refusal) {
 } // namespace
 
 empty_check::empty_check(const service_context& context)
-    : service(context.executor), context_(context), retries_(context.queues.size()) {
+    : service(context.executor),
+      context_(context),
+      retries_(context.queues.size()),
+      outages_(context.queues.size()) {
     for (const work_queue& each : context.queues)
         dead_nodes_.emplace_back(context, each);
 }
 
-void empty_check::on_disconnected() {
-    std::ranges::for_each(dead_nodes_, &dead_node_check::on_disconnected);
+void empty_check::on_disconnected(const close_reason& reason) {
+    if (!reason.by_peer) // a node that closes a connection returns its deliveries
+        std::ranges::for_each(dead_nodes_, &dead_node_check::on_disconnected);
+    is_broker_away_ = is_broker_away_ || !is_channel_limit(to_error(reason));
 }
 
 void empty_check::on_reconnected() {
     for (dead_node_check& each : dead_nodes_)
         each.deliveries().on_reconnected(clock::now());
+    if (std::exchange(is_broker_away_, false))
+        for (const work_queue& each : context_.queues)
+            on_outage(each);
 }
 
 // --- retries that the broker holds back
+
+void empty_check::on_outage(const work_queue& queue) {
+    stats::awaited_tasks& awaited = outages_[queue.number].awaited;
+    awaited.on_waiting(retries_[queue.number].due_by_attempt.size());
+    awaited.on_outage(clock::now());
+}
 
 empty_check::clock::time_point empty_check::own_retries::needs_samples_from() const {
     auto result = clock::time_point::max();
@@ -73,6 +87,7 @@ void empty_check::on_retried(const scheduling::task_event& retried) {
     if (retries.due_by_attempt.size() < followed_retry_count_max)
         retries.due_by_attempt.emplace(std::pair(retried.task_id, retried.count),
                                        clock::now() + retried.time);
+    outages_[retried.queue.value_or(0)].awaited.on_retried(clock::now());
     if (!std::exchange(is_watching_, true))
         wake();
 }
@@ -80,6 +95,8 @@ void empty_check::on_retried(const scheduling::task_event& retried) {
 void empty_check::on_delivery(std::size_t queue, const scheduling::task_facts& task) {
     if (context_.options.exit_when_empty)
         dead_nodes_[queue].deliveries().on_delivery(task, clock::now());
+    if (task.has_waited)
+        outages_[queue].awaited.on_returned();
     if (task.identity.attempt > 1) // extract() removes one entry; tasks can share an id
         retries_[queue].due_by_attempt.extract({task.id, task.identity.attempt});
 }
@@ -147,15 +164,24 @@ bool empty_check::are_retries_back(const work_queue& queue) {
     return false;
 }
 
+bool empty_check::are_awaited_tasks_back(const work_queue& queue) {
+    if (outages_[queue.number].awaited.conclude(clock::now()))
+        return true;
+    context_.log.warning_once(fmt::format(
+        "waiting up to four minutes: tasks may have come due while '{}' was unavailable; the "
+        "broker tries again every three minutes",
+        queue.name));
+    return false;
+}
+
 // --- whether tasks are left
 
 /// A task moves from a retry queue to its work queue, so the work queues are checked after the
 /// retry queues. They are also checked first: while one has tasks, the retry queues do not matter.
 asio::awaitable<empty_check::finding> empty_check::check() {
-    finding result;
     const auto may_be_moving = [](const work_queue& each) { return each.retries.may_be_moving(); };
     if (std::ranges::any_of(context_.queues, may_be_moving))
-        co_return result;
+        co_return finding{};
     for (const step next :
          {step::work_queue, step::retry_queues, step::dead_node, step::proof, step::held_back}) {
         for (work_queue& each : context_.queues) {
@@ -166,14 +192,15 @@ asio::awaitable<empty_check::finding> empty_check::check() {
                 is_empty = co_await finds_no_task(each, next);
             } catch (const error& fault) { // consumers and fetchers report their own errors
                 if (fault.code() == reply_code::access_refused)
-                    result.refusal = advise_on_check(each, fault);
+                    refusal_ = advise_on_check(each, fault);
+                else if (is_away(fault))
+                    on_outage(each);
             }
             if (!is_empty)
-                co_return result;
+                co_return finding{.refusal = std::exchange(refusal_, std::nullopt)};
         }
     }
-    result.is_empty = true;
-    co_return result;
+    co_return finding{.is_empty = true};
 }
 
 asio::awaitable<bool> empty_check::finds_no_task(work_queue& queue, step next) {
@@ -185,7 +212,7 @@ asio::awaitable<bool> empty_check::finds_no_task(work_queue& queue, step next) {
         const bool may_hold_tasks = co_await dead_node.may_hold_tasks();
         is_empty = !may_hold_tasks;
     } else if (next == step::held_back) {
-        is_empty = are_retries_back(queue);
+        is_empty = are_retries_back(queue) && are_awaited_tasks_back(queue);
     } else {
         dead_node.deliveries().on_question();
         is_empty = co_await is_queue_empty(queue, next == step::proof);
@@ -195,43 +222,85 @@ asio::awaitable<bool> empty_check::finds_no_task(work_queue& queue, step next) {
     co_return is_empty;
 }
 
-/// If the consumers use all the channels that the broker allows, the check borrows a consumer's
-/// channel. The consumers are idle at this point.
+/// If the consumers use all the channels that the broker allows, the request is repeated with a
+/// consumer's channel. The consumers are idle at this point.
+asio::awaitable<void> empty_check::with_channel(std::function<asio::awaitable<void>()> request) {
+    co_await request();
+    if (context_.pool.control().lacks_channel())
+        co_await context_.intake.lend_channel(request);
+}
+
 asio::awaitable<bool> empty_check::are_retry_queues_empty(work_queue& queue) {
-    bool are_empty = co_await queue.retries.are_empty();
-    if (context_.pool.control().lacks_channel()) {
-        const std::function<asio::awaitable<void>()> recheck = [&]() -> asio::awaitable<void> {
-            are_empty = co_await queue.retries.are_empty();
-        };
-        co_await context_.intake.lend_channel(recheck);
+    const std::uint64_t delivered = queue.delivery_count;
+    std::optional<std::uint64_t> waiting;
+    const std::function<asio::awaitable<void>()> count = [&]() -> asio::awaitable<void> {
+        waiting = co_await queue.retries.count_waiting();
+    };
+    co_await with_channel(count);
+    if (queue.delivery_count == delivered) // otherwise a counted task may be back already
+        outages_[queue.number].awaited.on_waiting(waiting.value_or(0));
+    co_return waiting == 0U;
+}
+
+/// True if the queue's leader, with a majority, has found no task. The worker waits for such a
+/// leader for as long as --reconnect allows.
+asio::awaitable<bool> empty_check::is_proven_empty(const work_queue& queue) {
+    const auto asked_at = clock::now();
+    queue_answer answer;
+    const std::function<asio::awaitable<void>()> ask = [&]() -> asio::awaitable<void> {
+        answer = co_await context_.counter.survey(queue.name, proof::always);
+    };
+    co_await with_channel(ask);
+    auto& unanswered_since = outages_[queue.number].unanswered_since;
+    const auto* none = std::get_if<no_count>(&answer);
+    if (none == nullptr || !context_.outages.is_connected() || !context_.tasks.is_idle() ||
+        context_.pool.control().lacks_channel()) {
+        unanswered_since.reset();
+        const auto* counts = std::get_if<queue_counts>(&answer);
+        co_return counts != nullptr && counts->ready == 0;
     }
-    co_return are_empty;
+    on_outage(queue);
+    unanswered_since = unanswered_since.value_or(asked_at);
+    const std::string problem =
+        fmt::format("cannot know whether '{}' is empty: {}", queue.name, none->why);
+    const auto limit = context_.options.shared.reconnect.value_or(reconnect_choice{}).at_most;
+    if (limit && clock::now() - *unanswered_since >= *limit)
+        refusal_ = advice{problem, "run the worker again when the queue is available",
+                          exit_code::unavailable};
+    else
+        context_.log.warning_once(problem + "; still waiting");
+    co_return false;
 }
 
 /// Asks for the message count on each consumer's own channel, where the count arrives after any
-/// deliveries in transit. Without a consumer, only the leader's answer to a basic.get proves that
-/// the queue is empty.
+/// deliveries in transit. That count is no proof for a quorum queue: a leader that has lost its
+/// majority repeats its last counts.
 asio::awaitable<bool> empty_check::is_queue_empty(const work_queue& queue, bool needs_proof) {
-    if (context_.tasks.is_handing_back() || context_.outages.awaits_queue(queue.name) ||
-        context_.intake.is_lending())
+    if (context_.outages.awaits_queue(queue.name)) {
+        on_outage(queue);
         co_return false;
-    const std::vector<const queue_consumer*> consumers = context_.intake.consumers(queue.number);
-    for (const queue_consumer* each : consumers) {
-        if (!each->is_open()) // the consumer may have returned a task to the queue
-            co_return false;
-        const bool is_empty = co_await each->is_queue_empty();
+    }
+    if (context_.tasks.is_handing_back() || context_.intake.is_lending())
+        co_return false;
+    const bool has_consumers = !context_.intake.consumers(queue.number).empty();
+    if (needs_proof && (!has_consumers || queue.traits.may_be_quorum())) {
+        const bool is_empty = co_await is_proven_empty(queue);
         if (!is_empty)
             co_return false;
-    }
-    if (!consumers.empty())
-        co_return true;
-    if (!needs_proof) {
+    } else if (!has_consumers) {
         const queue_counts counts = co_await context_.counter.read(queue.name);
         co_return counts.ready == 0;
     }
-    const queue_answer answer = co_await context_.counter.survey(queue.name);
-    const auto* counts = std::get_if<queue_counts>(&answer);
-    co_return counts != nullptr && counts->ready == 0;
+    for (const queue_consumer* each : context_.intake.consumers(queue.number)) {
+        if (!each->is_open()) // the consumer may have returned a task to the queue
+            co_return false;
+        const queue_counts counts = co_await each->read_counts();
+        if (may_lack_leader(counts)) // shows whether the leader is missing, or was only busy
+            co_await is_proven_empty(queue);
+        if (counts.ready > 0 || may_lack_leader(counts))
+            co_return false;
+    }
+    co_return true;
 }
 
 } // namespace taskwire::tools::worker

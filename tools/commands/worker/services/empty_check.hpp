@@ -7,6 +7,7 @@
 
 #include <cstddef>
 #include <deque>
+#include <functional>
 #include <map>
 #include <optional>
 #include <vector>
@@ -21,7 +22,7 @@ class empty_check : public service {
   public:
     struct finding {
         bool is_empty = false;
-        std::optional<advice> refusal = {}; // set if the user lacks the permission to check
+        std::optional<advice> refusal = {}; // set if the worker cannot check, and must exit
     };
 
     explicit empty_check(const service_context& context);
@@ -31,7 +32,7 @@ class empty_check : public service {
     void on_retried(const scheduling::task_event& retried);
     void on_delivery(std::size_t queue, const scheduling::task_facts& task);
     /// Call it when the connection is lost, before the scheduler learns of the loss.
-    void on_disconnected();
+    void on_disconnected(const close_reason& reason);
     void on_reconnected();
 
     /// Whether no task is in a work queue or a retry queue, on its way between them, or held by a
@@ -56,16 +57,28 @@ class empty_check : public service {
         void on_sample(bool may_reject_now, bool is_shared);
     };
 
+    struct outage_record {
+        stats::awaited_tasks awaited;
+        std::optional<clock::time_point> unanswered_since; // by the queue's leader
+    };
+
     asio::awaitable<void> sample(const work_queue& queue);
     asio::awaitable<bool> finds_no_task(work_queue& queue, step next);
     asio::awaitable<bool> is_queue_empty(const work_queue& queue, bool needs_proof);
+    asio::awaitable<bool> is_proven_empty(const work_queue& queue);
     asio::awaitable<bool> are_retry_queues_empty(work_queue& queue);
+    asio::awaitable<void> with_channel(std::function<asio::awaitable<void>()> request);
+    void on_outage(const work_queue& queue);
     bool are_retries_back(const work_queue& queue);
+    bool are_awaited_tasks_back(const work_queue& queue);
 
     const service_context& context_;
     std::vector<own_retries> retries_;       // by queue
+    std::vector<outage_record> outages_;     // by queue
     std::deque<dead_node_check> dead_nodes_; // by queue
+    std::optional<advice> refusal_;          // see finding
     bool is_watching_ = false;               // run() samples periodically and needs no wake()
+    bool is_broker_away_ = false;            // it has not just refused a channel
     bool has_lost_tasks_ = false;
 };
 

@@ -18,12 +18,12 @@ using scheduling::scheduler;
 /// A queue's backoff is reset if the queue has worked for this long before it fails again.
 constexpr std::chrono::minutes healthy_time{1};
 
-advice advise_on_loss(const work_queue& queue, const error& fault, bool must_exist) {
+advice advise_on_loss(const work_queue& queue, const error& fault, const worker_options& options) {
     if (!is_missing(fault))
         return advise(fault, queue.context);
     return {fmt::format("queue '{}' was deleted", queue.name),
-            must_exist ? "create it again, and then restart the worker"
-                       : "restart the worker to have it created again",
+            options.creates_queues() ? "restart the worker to have it created again"
+                                     : "create it again, and then restart the worker",
             exit_code::configuration};
 }
 
@@ -162,7 +162,7 @@ void queue_supervisor::on_failed(std::size_t queue, const error& fault) {
     if (was_draining || is_stopped())
         return;
     if (queues_.size() == 1 && !(options_.fetches_on_demand() && is_away(fault)))
-        return on_fatal_(advise_on_loss(queues_[queue], fault, options_.shared.must_exist));
+        return on_fatal_(advise_on_loss(queues_[queue], fault, options_));
     note(queue, fault);
     queue_state& state = states_[queue];
     if (state.reopen_at != scheduling::never)
@@ -179,7 +179,7 @@ void queue_supervisor::note(std::size_t queue, const error& fault) {
     if (!is_away(fault))
         states_[queue].is_set_up = false; // the queue may come back with other properties
     if (!is_away(fault) || !connection_.may_await_queue(fault, queues_[queue].name))
-        lose(queue, advise_on_loss(queues_[queue], fault, options_.shared.must_exist));
+        lose(queue, advise_on_loss(queues_[queue], fault, options_));
 }
 
 void queue_supervisor::lose(std::size_t queue, advice reason) {
