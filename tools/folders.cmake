@@ -70,15 +70,15 @@ taskwire_add_folder(queues/management
     SOURCES api.cpp api_url.cpp http_request.cpp policies.cpp
     USES taskwire_tools_broker taskwire_http_parser)
 taskwire_add_folder(queues/browse
-    SOURCES copies.cpp dead_letters.cpp overtaking.cpp queue_pass.cpp queue_reader.cpp returner.cpp
-        run_marks.cpp
+    SOURCES copies.cpp dead_letters.cpp overtaking.cpp queue_pass.cpp queue_reader.cpp
+        requeue_rule.cpp returner.cpp run_marks.cpp
     USES taskwire_tools_broker)
 taskwire_add_folder(queues/stats
     SOURCES completion.cpp hidden_tasks.cpp refusal_cache.cpp roll_call_locator.cpp roll_caller.cpp
         status_reader.cpp status_reader_counts.cpp status_text.cpp vhost_listing.cpp
     USES taskwire_tools_management)
 taskwire_add_folder(queues/admin
-    SOURCES session.cpp work_queue_pass.cpp
+    SOURCES move_target.cpp session.cpp transfer.cpp work_queue_pass.cpp
     USES taskwire_tools_browse taskwire_tools_stats)
 
 # No subcommand sees another.
@@ -100,7 +100,7 @@ taskwire_add_folder(commands/failed
         options.cpp ownership.cpp result.cpp run.cpp selection.cpp
     USES taskwire_tools_admin)
 taskwire_add_folder(commands/move
-    SOURCES move.cpp move_target.cpp options.cpp
+    SOURCES move.cpp options.cpp
     USES taskwire_tools_admin)
 taskwire_add_folder(commands/pause_resume
     SOURCES pause_resume.cpp
@@ -167,8 +167,8 @@ taskwire_add_folder(commands/worker
         services/pause_watch.cpp services/permit_client.cpp services/queue_health.cpp
         services/queue_sampler.cpp services/queue_supervisor.cpp services/roll_call_probe.cpp
         services/roll_call_responder.cpp services/roll_calls.cpp services/shared_limit.cpp
-    USES taskwire_tools_stats taskwire_tools_scheduler taskwire_tools_health taskwire_tools_input
-        taskwire_tools_process nlohmann_json::nlohmann_json)
+    USES taskwire_tools_browse taskwire_tools_stats taskwire_tools_scheduler taskwire_tools_health
+        taskwire_tools_input taskwire_tools_process nlohmann_json::nlohmann_json)
 
 taskwire_add_folder(main
     SOURCES overview.cpp subcommands.cpp

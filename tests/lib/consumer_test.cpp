@@ -191,7 +191,7 @@ TEST_SUITE("consumer") {
         take(with.from.close(use_future));
         const auto fault = failure_of(with.from.next(use_future));
         CHECK(fault.code() == errc::channel_closed);
-        CHECK(std::string{fault.fault()} ==
+        CHECK(std::string{fault.what()} ==
               "the channel is closed: more than delivery_count_max (3) "
               "deliveries waited to be taken");
     }

@@ -43,7 +43,7 @@ class Tasks(Format4Case):
     def test_cancelled_while_it_was_delayed(self):
         self.addCleanup(self.channel.queue_delete, self.queue + ".retry.86400000")
         self.leave_counted(self.failed, "delayed", CANCELLED | self.origin | {"task-not-before": LATER})
-        self.taskwire("failed", self.queue, "retry", "all")
+        self.taskwire("failed", self.queue, "retry", ID)
         self.assertEqual([ID, "delayed"], self.taskwire("cancel", "--dry-run", self.queue, ID)[0].split()[:2])
 
     def test_copied_within_their_retry_queue_and_due(self):

@@ -155,9 +155,15 @@ class canceller {
                                            removal_plan{.queue = queue_,
                                                         .source = name,
                                                         .failed_queue = failed_queue_,
-                                                        .do_workers_reply = do_workers_reply_},
+                                                        .api = reader_.api(),
+                                                        .do_workers_reply = do_workers_reply_,
+                                                        .is_unchecked = options_.is_unchecked},
                                            [this](const delivery& task) { record(task); });
         const browse::pass_plan plan{.queue = name,
+                                     .on_alarm = options_.is_dry_run
+                                                     ? browse::alarm_rule::requeue_if_unchecked
+                                                     : browse::alarm_rule::refuse,
+                                     .is_unchecked = options_.is_unchecked,
                                      .visit = std::bind_front(&canceller::visit, this),
                                      .make_room = [this] { return remover_->settle(); },
                                      .conclude = [this] { return remover_->settle(); }};
@@ -168,7 +174,7 @@ class canceller {
             shared_queue_ = name;
         if (pass_->was_overtaken())
             overtaken_queue_ = name;
-        if (const std::optional<advice>& problem = remover_->problem())
+        if (const std::optional<advice> problem = remover_->problem())
             throw advice_error(*problem);
         if (exit_status != 0)
             throw reported_error(exit_status);
@@ -183,10 +189,8 @@ class canceller {
     }
 
     void adapt(const source_queue& source, browse::pass_plan& plan) {
-        if (source.name != queue_) {
-            plan.keeping.copy = browse::copy_for_retry_queue;
-        } else if (!source.is_ours && !options_.copies) {
-            if (!source.is_requeue_free)
+        if (source.name == queue_ && !source.is_ours && !options_.copies) {
+            if (source.requeues.is_counted())
                 throw advice_error(
                     {fmt::format("'{}' was not read: it may belong to another application, and on "
                                  "this broker a search would alter its other messages",
@@ -202,7 +206,9 @@ class canceller {
                      "give another name with --failed-queue, or --copy if taskwire workers serve "
                      "it",
                      exit_code::configuration});
-            plan.keeping.copy = nullptr;
+            plan.keeping.prefers_copies = false;
+            if (options_.is_dry_run)
+                plan.on_alarm = browse::alarm_rule::requeue;
         }
         plan_search(*pass_, plan);
     }
@@ -213,10 +219,7 @@ class canceller {
         const bool is_selected =
             signal_ == 0 && !remover_->problem() && options_.selection.matches(task.message);
         if (is_selected && !options_.is_dry_run) {
-            const auto selected = std::make_shared<browse::read_task>(std::move(task));
-            if (!std::exchange(has_failed_queue_, true))
-                co_await create_failed_queue(reader_.connection(), failed_queue_);
-            co_await remover_->copy_to_failed_queue(selected);
+            co_await remover_->add(std::move(task));
             co_return;
         }
         if (is_selected)

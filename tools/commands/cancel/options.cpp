@@ -2,6 +2,7 @@
 
 #include <commands/cancel/cancel.hpp>
 #include <common/cli/takes.hpp>
+#include <queues/admin/work_queue_pass.hpp>
 #include <queues/broker/related_queues.hpp>
 
 #include <fmt/format.h>
@@ -45,12 +46,13 @@ command_table table_of(cancel_options& out) {
              {"-y,--yes", takes::nothing(out.is_confirmed), "Do not ask for confirmation"},
              {"--copy", takes::nothing(out.copies),
               "Put back copies, even if that alters the messages",
-              "For a queue that may belong to another application; see taskwire peek."}},
+              "For a queue that may belong to another application; see taskwire peek."},
+             unchecked_option(out.is_unchecked)},
             out.reader),
         out.shared);
     management::add_api_option(table, out.reader.api_url);
     add_selection_options(table, out.selected);
-    table.typed_only.insert({"--dry-run", "--yes"});
+    table.typed_only.insert({"--dry-run", "--unchecked", "--yes"});
     return table;
 }
 

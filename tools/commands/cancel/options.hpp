@@ -18,6 +18,7 @@ struct cancel_options {
     bool is_dry_run = false;
     bool is_confirmed = false;
     bool copies = false;
+    bool is_unchecked = false;
 };
 
 /// Prints the help and returns nothing if the arguments ask for help. *Errors*: throws usage_error.

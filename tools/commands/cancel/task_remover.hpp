@@ -1,13 +1,10 @@
 #pragma once
 
-#include <queues/admin/session.hpp>
-#include <queues/browse/queue_pass.hpp>
+#include <queues/admin/transfer.hpp>
 
 #include <functional>
-#include <memory>
 #include <optional>
 #include <string>
-#include <utility>
 #include <vector>
 
 namespace taskwire::tools::admin {
@@ -16,7 +13,9 @@ struct removal_plan {
     std::string queue;  // the work queue
     std::string source; // the queue that the pass reads
     std::string failed_queue;
+    management::api* api = nullptr;
     bool do_workers_reply = false;
+    bool is_unchecked = false;
 };
 
 /// Moves the cancelled tasks of one pass to the failed queue, and replies to their producers.
@@ -24,31 +23,30 @@ struct removal_plan {
 class task_remover {
   public:
     task_remover(session& session, browse::queue_pass& pass, removal_plan plan,
-                 std::function<void(const delivery&)> on_removed)
-        : session_(session),
-          pass_(pass),
-          plan_(std::move(plan)),
-          on_removed_(std::move(on_removed)) {}
+                 std::function<void(const delivery&)> on_removed);
 
-    /// The failed queue must exist. If it does not confirm the copy, the task is put back.
-    asio::awaitable<void> copy_to_failed_queue(std::shared_ptr<browse::read_task> task);
+    /// Creates the failed queue if it is missing. If that queue does not take the task, the task is
+    /// put back.
+    asio::awaitable<void> add(browse::read_task task) { return transfer_.add(std::move(task)); }
     /// Finishes the cancelled tasks in the same order as a worker: waits until their copies in the
     /// failed queue are confirmed, sends the replies, and then acknowledges the originals.
-    asio::awaitable<void> settle();
+    asio::awaitable<void> settle() { return transfer_.end_group(); }
     /// Why no more tasks should be removed.
-    const std::optional<advice>& problem() const { return problem_; }
+    std::optional<advice> problem() const;
 
   private:
-    void on_copied(browse::read_task& task, const publish_outcome& outcome);
+    asio::awaitable<void> open_failed_queue();
+    asio::awaitable<void> publish(const delivery& task, outcome_handler on_outcome);
+    asio::awaitable<void> on_moved(const std::vector<browse::read_task>& tasks);
+    bool wants_reply(const delivery& task) const;
     asio::awaitable<void> send_reply(const delivery& task);
 
     session& session_;
     browse::queue_pass& pass_;
     removal_plan plan_;
     std::function<void(const delivery&)> on_removed_;
-    /// Originals whose copy in the failed queue is confirmed, and that are not yet acknowledged.
-    std::vector<browse::read_task> copied_;
-    std::optional<advice> problem_;
+    move_target target_;
+    transfer transfer_;
 };
 
 } // namespace taskwire::tools::admin

@@ -8,7 +8,10 @@
 namespace taskwire::tools::failed {
 
 message_copy copy_for_retry(const delivery& task, std::string_view id, std::string_view login) {
-    message_copy copy(task.properties(), id, login);
+    spec::basic::properties properties = task.properties();
+    if (was_replied(task))
+        properties.reply_to.reset();
+    message_copy copy(properties, id, login);
     copy.expire_after(std::nullopt);
     browse::save_origin(copy.headers(), task);
     forget_attempts(copy.headers());

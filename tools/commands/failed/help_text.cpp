@@ -9,7 +9,7 @@ command_help help_text() {
                   "QUEUE retry|rm all [OPTIONS]"},
         .examples = {{"taskwire failed mails", "count by error, then list the tasks"},
                      {"taskwire failed mails show 0193d5c0", "show one task and its stderr"},
-                     {"taskwire failed mails retry all", "move them all back to mails"},
+                     {"taskwire failed mails retry all", "move them back to mails"},
                      {"taskwire failed mails ls --error 'timed? ?out' --older 24h",
                       "filter by error and age"},
                      {"taskwire failed mails ls --json --limit 0 | jq -r .error | sort | uniq -c",
@@ -28,9 +28,9 @@ command_help help_text() {
              "A retried task keeps its id and history, and starts again at attempt 1. It is "
              "removed from the failed queue only after the broker has confirmed it in QUEUE. If "
              "this command is killed in between, the task is in both queues and can run twice. "
-             "In a shared dead-letter queue, rm all skips the messages of other queues. So does "
-             "retry all if one of the first 900 messages comes from QUEUE; otherwise it takes "
-             "all."},
+             "It stops if QUEUE is full or may drop tasks, as taskwire move does.",
+             "retry all skips cancelled tasks, unless --error selects them. In a shared "
+             "dead-letter queue, retry all and rm all skip the messages of other queues."},
         .common_options = {"--error", "--exit", "--older", "--limit", "--json", "--body", "--yes",
                            "--failed-queue", "--url"},
         .statuses = {{"0", "Success."},
@@ -39,7 +39,7 @@ command_help help_text() {
                      {"69", "The broker is unreachable."},
                      {"75", "Some tasks were not processed, or another reader is holding some."},
                      {"77", "The broker refused the login or a permission."},
-                     {"78", "The queue does not exist."},
+                     {"78", "A queue is missing or unusable."},
                      {"130", "The command was stopped by INT."}}};
 }
 

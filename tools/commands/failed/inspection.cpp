@@ -2,6 +2,7 @@
 
 #include <commands/failed/copies.hpp>
 #include <commands/failed/listing.hpp>
+#include <commands/failed/ownership.hpp>
 #include <common/cli/suggested_command.hpp>
 #include <common/io/confirmation.hpp>
 #include <common/task_format/format.hpp>
@@ -16,7 +17,6 @@
 
 #include <algorithm>
 #include <chrono>
-#include <memory>
 #include <optional>
 #include <utility>
 
@@ -32,13 +32,6 @@ std::uint64_t seconds_since_1970() {
         std::chrono::duration_cast<std::chrono::seconds>(now).count());
 }
 
-/// True if the same will happen to the next task.
-bool concerns_all(const publish_outcome& outcome) {
-    return outcome.what() != publish_outcome::kind::refused ||
-           outcome.code() == errc::channel_closed ||
-           (outcome.code().category() == reply_category() && !refused_size(outcome.text()));
-}
-
 } // namespace
 
 inspection::inspection(admin::session& session, failed_options& options)
@@ -49,8 +42,12 @@ inspection::inspection(admin::session& session, failed_options& options)
       pass_(session.pool(), say_),
       search_(options.tasks),
       names_(options.ids),
-      owners_(options.queue, 0),
-      now_s_(seconds_since_1970()) {}
+      now_s_(seconds_since_1970()) {
+    if (options.what != action::retry)
+        return;
+    if (auto address = management::resolve_api(options.api_url, session.broker()))
+        api_.emplace(session.pool(), *std::move(address));
+}
 
 inspection_result inspection::run() {
     session_.run(work()); // the exit status follows from the result
@@ -63,6 +60,15 @@ asio::awaitable<void> inspection::work() {
         co_await inspect();
     } catch (const error& fault) {
         failure.emplace(fault);
+    } catch (const advice_error& fault) {
+        fail(fault.reason());
+    }
+    if (retries_) {
+        result_.done += retries_->moved_count();
+        result_.not_done += retries_->kept_count();
+        has_lost_acks_ |= retries_->has_lost_acks();
+        if (retries_->problem())
+            fail(*retries_->problem());
     }
     if (failure && options_.changes_tasks() && result_.matched > 0 &&
         failure->code() == errc::request_timed_out)
@@ -91,26 +97,35 @@ void inspection::report_doubts() {
             options_.what == action::retry
                 ? "some tasks may be in both queues, so another retry could run them twice"
                 : "list the failed tasks to see which are left"));
-    if (pass_.may_have_duplicated())
-        session_.fail(advise_on_broken_copying(options_.failed_queue));
-    result_.is_in_doubt |= has_lost_acks_ || pass_.may_have_duplicated();
+    const std::optional<advice> harm = pass_.harm();
+    if (harm)
+        session_.fail(*harm);
+    result_.is_in_doubt |= has_lost_acks_ || harm;
+}
+
+asio::awaitable<browse::pass_end> inspection::read_failed_queue() {
+    const std::optional<admin::source_queue> source =
+        co_await admin::examine_queue(client_, pass_.copies(), options_.failed_queue);
+    if (!source)
+        co_return browse::pass_end::no_such_queue;
+    target_.emplace(session_, session_.pool(), options_.queue, options_.is_unchecked);
+    retries_.emplace(
+        pass_, *target_,
+        admin::transfer_plan{.open_target = std::bind_front(&inspection::open_work_queue, this),
+                             .publish = std::bind_front(&inspection::retry, this),
+                             .on_moved = std::bind_front(&inspection::count_revived, this),
+                             .on_stop = [this] { pass_.skip_rest(); }});
+    const broker_facts facts = co_await broker_facts_of(client_);
+    const browse::pass_end end = co_await pass_.run(client_, make_plan(facts, source->requeues));
+    co_return end;
 }
 
 asio::awaitable<void> inspection::inspect() {
     client_ = co_await session_.pool().open_main();
     co_await correct_names();
-    owners_ = {options_.queue, options_.changes_all() ? browse::queue_reader::held_count_max : 0};
-    // A deletion cannot be undone, and an earlier run may have left only other queues' messages.
-    if (options_.changes_all() && options_.what == action::remove &&
-        options_.queue != options_.failed_queue)
-        owners_.assume_shared();
-    const broker_facts facts = co_await broker_facts_of(client_);
-    const browse::pass_end end = co_await pass_.run(client_, make_plan(facts));
+    const browse::pass_end end = co_await read_failed_queue();
     if (end == browse::pass_end::no_such_queue)
         co_await explain_missing_queue();
-    if (end == browse::pass_end::alarm)
-        fail({fmt::format("{}, so no task of '{}' was read", pass_.alarm(), options_.failed_queue),
-              "try again when the alarm has ended", exit_code::temporary});
     if (end != browse::pass_end::read)
         co_return;
     has_looked_ = true;
@@ -146,43 +161,24 @@ asio::awaitable<void> inspection::correct_names() {
 }
 
 /// `rm` goes on during an alarm, because it may be what ends the alarm.
-browse::pass_plan inspection::make_plan(const broker_facts& facts) {
+browse::pass_plan inspection::make_plan(const broker_facts& facts,
+                                        const browse::requeue_rule& requeues) {
     using browse::alarm_rule;
     return {.queue = options_.failed_queue,
             .keeping = {.copy = browse::copy_to_keep,
                         .prefers_requeue = is_altered_by_copying,
                         .safe_policy = safe_policy(options_.queue, context_.vhost, facts)},
-            .on_alarm = options_.what == action::retry    ? alarm_rule::refuse
-                        : options_.what == action::remove ? alarm_rule::requeue
-                                                          : alarm_rule::requeue_if_free,
+            .requeues = requeues,
+            .on_alarm = options_.what == action::retry ? alarm_rule::refuse : alarm_rule::requeue,
+            .is_unchecked = options_.is_unchecked,
             .is_search = true,
             .approve = [this] { return is_wanted(); },
-            .visit = [this](read_task task) { return visit(std::move(task)); },
+            .visit = [this](read_task task) { return consider(std::move(task)); },
+            .make_room = [this] { return retries_->end_group(); },
             .conclude = [this] { return conclude(); }};
 }
 
-asio::awaitable<void> inspection::visit(read_task task) {
-    owners_.on_message(task.message);
-    unjudged_.push_back(std::move(task));
-    const bool can_judge = owners_.can_judge(unjudged_.front().message);
-    pass_.reader().look_ahead(!can_judge);
-    if (can_judge)
-        co_await consider_unjudged();
-}
-
-asio::awaitable<void> inspection::consider_unjudged() {
-    std::vector<read_task> tasks = std::exchange(unjudged_, {});
-    for (read_task& each : tasks)
-        co_await consider(std::move(each));
-}
-
 asio::awaitable<void> inspection::conclude() {
-    owners_.on_end();
-    co_await consider_unjudged();
-    co_await treat_candidates();
-}
-
-asio::awaitable<void> inspection::treat_candidates() {
     for (read_task& each : candidates_) {
         failed_task about = describe(each.message);
         result_.checked -= pass_.skips_rest() ? 1 : 0; // it is unknown whether this one was meant
@@ -191,6 +187,7 @@ asio::awaitable<void> inspection::treat_candidates() {
         else
             pass_.keep(std::move(each));
     }
+    co_await retries_->end_group();
 }
 
 /// No method lists queues, so this asks for the retry queues that the options imply. The result is
@@ -256,8 +253,8 @@ asio::awaitable<void> inspection::consider(read_task task) {
     ++result_.present;
     failed_task about = describe(task.message);
     auto fit = id_finder::match::none;
-    const std::string origin = owners_.other_source_of(task.message);
-    const bool is_foreign = owners_.skips(task.message);
+    const std::string origin = skipped_source_of(task.message, options_);
+    const bool is_foreign = !origin.empty();
     const bool is_selected =
         !is_foreign && options_.which.takes(about, now_s_) && search_.check(task.message);
     if (options_.what == action::list && !options_.json)
@@ -267,10 +264,10 @@ asio::awaitable<void> inspection::consider(read_task task) {
     if (!pass_.skips_rest()) {
         ++result_.checked;
         result_.has_skipped_dead_letters |= is_foreign && source_queue_of(task.message).empty();
-        if (is_selected && !origin.empty() && options_.changes_all())
-            result_.other_sources.insert(origin);
         if (is_foreign)
             ++result_.skipped[origin];
+        else if (is_selected && options_.skips_cancelled() && about.error == cancelled_error)
+            ++result_.skipped_cancelled;
         else if (is_selected)
             fit = options_.ids.empty() ? id_finder::match::whole : names_.look(about.id);
     }
@@ -314,7 +311,7 @@ asio::awaitable<void> inspection::treat(read_task task, failed_task about) {
         pass_.skip_rest();
         break;
     case action::retry:
-        co_await retry(std::move(task));
+        co_await retries_->add(std::move(task));
         co_return;
     case action::remove:
         pass_.reader().acknowledge(task.where, [this](settle_result what) {
@@ -326,42 +323,28 @@ asio::awaitable<void> inspection::treat(read_task task, failed_task about) {
     pass_.keep(std::move(task));
 }
 
-asio::awaitable<void> inspection::retry(read_task task) {
-    const auto kept = std::make_shared<read_task>(std::move(task));
-    message_copy copy = copy_for_retry(kept->message, new_ids_.next(), pass_.copies().login());
-    pass_.marks().mark_retried(copy.headers());
-    const auto on_outcome = [this, kept](const publish_outcome& outcome) {
-        on_retried(*kept, outcome);
-    };
-    co_await browse::publish_copy(pass_.copies(), options_.queue, copy, kept->message.body(),
-                                  on_outcome);
+asio::awaitable<void> inspection::open_work_queue() {
+    try {
+        co_await target_->open(std::nullopt, api_ ? &*api_ : nullptr, options_.failed_queue);
+    } catch (const error& fault) {
+        if (!is_missing(fault))
+            throw;
+        throw advice_error({fmt::format("queue '{}' does not exist", options_.queue),
+                            "start a worker first: it creates the queue",
+                            exit_code::configuration});
+    }
 }
 
-void inspection::on_retried(read_task& task, const publish_outcome& outcome) {
-    if (outcome.confirmed()) {
-        ++result_.done;
-        result_.revived += failure_of(task.message).error == cancelled_error ? 1 : 0;
-        return pass_.reader().acknowledge(task.where, [this](settle_result result) {
-            has_lost_acks_ |= result != settle_result::sent;
-        });
-    }
-    ++result_.not_done;
-    pass_.keep(std::move(task));
-    if (outcome.what() == publish_outcome::kind::returned) {
-        return fail({fmt::format("queue '{}' does not exist", options_.queue),
-                     "start a worker first: it creates the queue", exit_code::configuration});
-    }
-    if (outcome.code() == reply_code::access_refused)
-        return fail(advise(outcome.code(), outcome.text(), context_));
-    if (outcome.what() == publish_outcome::kind::unknown)
-        say_.warning_once(fmt::format(
-            "'{}' did not confirm a task ({}), so the outcome is unknown; it may be in both queues",
-            options_.queue, outcome.text()));
-    else
-        say_.warning_once(fmt::format("'{}' did not accept a task: {} ({})", options_.queue,
-                                      to_string(outcome.what()), outcome.text()));
-    if (concerns_all(outcome))
-        pass_.skip_rest();
+asio::awaitable<void> inspection::retry(const delivery& task, admin::outcome_handler on_outcome) {
+    message_copy copy = copy_for_retry(task, new_ids_.next(), pass_.outlet().login());
+    pass_.marks().mark_retried(copy.headers());
+    co_await browse::publish_copy(pass_.outlet(), options_.queue, copy, task.body(), on_outcome);
+}
+
+asio::awaitable<void> inspection::count_revived(const std::vector<read_task>& tasks) {
+    for (const read_task& each : tasks)
+        result_.revived += failure_of(each.message).error == cancelled_error ? 1 : 0;
+    co_return;
 }
 
 void inspection::fail(const advice& what) {

@@ -1,16 +1,16 @@
 #pragma once
 
 #include <commands/failed/options.hpp>
-#include <commands/failed/ownership.hpp>
 #include <commands/failed/result.hpp>
 #include <common/console/reporter.hpp>
 #include <common/task_format/format.hpp>
-#include <queues/admin/session.hpp>
+#include <queues/admin/transfer.hpp>
 #include <queues/browse/queue_pass.hpp>
 
 #include <taskwire/client.hpp>
 
 #include <cstdint>
+#include <optional>
 #include <vector>
 
 namespace taskwire::tools::failed {
@@ -29,11 +29,9 @@ class inspection {
     asio::awaitable<void> work();
     asio::awaitable<void> inspect();
     asio::awaitable<void> correct_names();
-    browse::pass_plan make_plan(const broker_facts& facts);
-    asio::awaitable<void> visit(browse::read_task task);
-    asio::awaitable<void> consider_unjudged();
+    asio::awaitable<browse::pass_end> read_failed_queue();
+    browse::pass_plan make_plan(const broker_facts& facts, const browse::requeue_rule& requeues);
     asio::awaitable<void> conclude();
-    asio::awaitable<void> treat_candidates();
     asio::awaitable<void> explain_missing_queue();
     asio::awaitable<void> suggest_failed_queue_option();
     asio::awaitable<bool> is_wanted();
@@ -41,8 +39,9 @@ class inspection {
     asio::awaitable<void> consider(browse::read_task task);
     void show(const delivery& task);
     asio::awaitable<void> treat(browse::read_task task, failed_task about);
-    asio::awaitable<void> retry(browse::read_task task);
-    void on_retried(browse::read_task& task, const publish_outcome& outcome);
+    asio::awaitable<void> open_work_queue();
+    asio::awaitable<void> retry(const delivery& task, admin::outcome_handler on_outcome);
+    asio::awaitable<void> count_revived(const std::vector<browse::read_task>& tasks);
     void report_doubts();
     void fail(const advice& what);
 
@@ -55,8 +54,9 @@ class inspection {
     uuid_source new_ids_;
     task_search search_;
     id_finder names_;
-    ownership owners_;
-    std::vector<browse::read_task> unjudged_;   // they wait for owners_ to judge the first of them
+    std::optional<management::api> api_;
+    std::optional<admin::move_target> target_; // QUEUE, once its name is corrected
+    std::optional<admin::transfer> retries_;
     std::vector<browse::read_task> candidates_; // a name fits a part of their ids
     std::uint64_t now_s_;
     std::uint64_t treated_count_ = 0;

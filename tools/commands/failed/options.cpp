@@ -4,6 +4,7 @@
 #include <common/cli/nearest_name.hpp>
 #include <common/cli/takes.hpp>
 #include <common/units/duration.hpp>
+#include <queues/admin/work_queue_pass.hpp>
 #include <queues/broker/queues.hpp>
 #include <queues/broker/retry_delays.hpp>
 
@@ -49,7 +50,8 @@ option_group action_options(failed_options& out) {
              {"--body", takes::nothing(out.body_only), "With show, print only the body",
               "With ls --json, print whole tasks in the format of taskwire producer --jsonl."},
              {"-y,--yes", takes::nothing(out.is_confirmed),
-              "Do not ask for confirmation before rm all"}}};
+              "Do not ask for confirmation before rm all"},
+             admin::unchecked_option(out.is_unchecked)}};
 }
 
 command_table table_of(failed_options& out, selection_options& selected) {
@@ -61,6 +63,8 @@ command_table table_of(failed_options& out, selection_options& selected) {
                         .actions = {"ls", "show", "retry", "rm"}};
     add_selection_options(table, selected);
     add_shared_options(table, out.shared, {.has_queue_type = false});
+    management::add_api_option(table, out.api_url);
+    table.typed_only.insert("--unchecked");
     return table;
 }
 
@@ -123,12 +127,17 @@ void warn_of_unused_options(const command_line& line, failed_options& options) {
 }
 
 /// The summary's line "exit status 1" is also a regular expression that matches 127.
-void warn_of_longer_statuses(std::string_view pattern, std::vector<std::string>& warnings) {
-    for (int status = 1; status * 10 <= 255; ++status)
-        if (pattern == fmt::format("exit status {}", status))
-            warnings.push_back(fmt::format(
-                "--error also matches longer numbers, such as status {0}0; --exit {0} does not",
-                status));
+void check_for_longer_statuses(std::string_view pattern, failed_options& options) {
+    for (int status = 1; status * 10 <= 255; ++status) {
+        if (!pattern.ends_with(fmt::format("status {}", status)))
+            continue;
+        const std::string problem = fmt::format(
+            "--error also matches longer numbers, such as status {0}0; --exit {0} does not",
+            status);
+        if (options.what == action::remove)
+            throw usage_error(problem);
+        options.shared.warnings.push_back(problem);
+    }
 }
 
 } // namespace
@@ -146,7 +155,7 @@ std::optional<std::string> parse_failed_options(const std::vector<std::string>& 
         options.count_max = 0;
     warn_of_unused_options(line, options);
     if (options.which.error && !options.which.exit_status)
-        warn_of_longer_statuses(options.which.error->text, options.shared.warnings);
+        check_for_longer_statuses(options.which.error->text, options);
     check(options.shared);
     if (options.failed_queue.empty())
         options.failed_queue = failed_queue_of(options.queue);

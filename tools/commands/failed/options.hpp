@@ -19,6 +19,7 @@ struct failed_options {
     shared_options shared;
     std::string queue;
     std::string failed_queue;
+    std::string api_url;
     action what = action::list;
     std::vector<std::string> ids; // whole or abbreviated; none: all tasks
     task_selection tasks;
@@ -29,10 +30,12 @@ struct failed_options {
     bool json = false;
     bool body_only = false;    // `show`
     bool is_confirmed = false; // --yes
+    bool is_unchecked = false;
 
     bool changes_tasks() const { return what == action::retry || what == action::remove; }
     bool names_tasks() const { return !ids.empty() || tasks.ids; }
     bool changes_all() const { return changes_tasks() && !names_tasks(); }
+    bool skips_cancelled() const { return what == action::retry && changes_all() && !which.error; }
     bool has_filters() const { return !which.is_everything() || tasks.has_filters(); }
     bool needs_confirmation() const {
         return what == action::remove && !names_tasks() && !is_confirmed;

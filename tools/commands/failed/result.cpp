@@ -50,10 +50,13 @@ std::vector<std::string> render_hints(const inspection_result& result,
             unnamed += count;
             continue;
         }
+        const bool is_retry = options.what == action::retry && options.changes_all();
         hints.push_back(fmt::format(
-            "skipped {} of queue '{}'; see: {}", count_tasks(count), queue,
+            "skipped {} of queue '{}'; {}: {}", count_tasks(count), queue,
+            is_retry ? "to retry those" : "see",
             suggested_command("failed", "--failed-queue=" + shell_word(options.failed_queue) + " " +
-                                            shell_operands({queue}))));
+                                            shell_operands({queue}) +
+                                            (is_retry ? " retry all" : ""))));
     }
     if (unnamed > 0)
         hints.push_back(fmt::format("skipped {} of other queues", count_tasks(unnamed)));
@@ -67,6 +70,10 @@ std::vector<std::string> render_hints(const inspection_result& result,
                 : "to delete every message, whatever its queue: " +
                       suggested_command("purge", shell_operands({options.failed_queue})));
     }
+    if (result.skipped_cancelled > 0)
+        hints.push_back(fmt::format("skipped {} that had been cancelled; --error ^cancelled "
+                                    "selects those",
+                                    count_tasks(result.skipped_cancelled)));
     if (result.has_reached_limit && options.changes_tasks() && result.checked < result.present)
         hints.push_back(fmt::format("stopped at --limit {}", options.count_max));
     if (result.waiting > 0) {
@@ -76,16 +83,6 @@ std::vector<std::string> render_hints(const inspection_result& result,
             options.what == action::retry ? "; taskwire move --retries runs retries now" : ""));
     }
     return hints;
-}
-
-std::string render_other_sources(const inspection_result& result, const failed_options& options) {
-    std::vector<std::string> names(result.other_sources.begin(), result.other_sources.end());
-    names.resize(std::min(names.size(), named_queue_count_max));
-    return fmt::format(
-        "{} dead letters of '{}'{}, because none of the first messages in '{}' comes from '{}'",
-        options.what == action::retry ? "retried" : "deleted", fmt::join(names, "', '"),
-        names.size() < result.other_sources.size() ? " and other queues" : "", options.failed_queue,
-        options.queue);
 }
 
 std::string render_summary(const inspection_result& result, const failed_options& options) {
@@ -110,7 +107,7 @@ std::string render_summary(const inspection_result& result, const failed_options
     };
     add(result.revived, "of which had been cancelled");
     add(result.not_done, "left");
-    if (result.ended_by != 0)
+    if (result.is_cut_short())
         add(result.present - std::min(result.present, result.checked + result.held_elsewhere),
             "not checked");
     add(result.missing.size(), "not found");

@@ -9,7 +9,6 @@
 #include <deque>
 #include <map>
 #include <optional>
-#include <set>
 #include <string>
 #include <vector>
 
@@ -34,11 +33,11 @@ struct inspection_result {
     std::vector<std::string> ambiguous = {};           // names that fit several ids
     std::map<std::string, std::uint64_t> skipped = {}; // tasks of other queues, by queue
     bool has_skipped_dead_letters = false;
-    std::set<std::string> other_sources = {}; // queues whose dead letters `all` has taken
-    std::uint64_t waiting = 0;                // in retry queues; counted if has_found_none()
-    std::optional<exit_code> problem = {};    // has been reported
-    int ended_by = 0;                         // a signal
-    bool is_in_doubt = false; // tasks may be missed or duplicated; has been reported
+    std::uint64_t skipped_cancelled = 0;
+    std::uint64_t waiting = 0;             // in retry queues; counted if has_found_none()
+    std::optional<exit_code> problem = {}; // has been reported
+    int ended_by = 0;                      // a signal
+    bool is_in_doubt = false;              // tasks may be missed or duplicated; has been reported
 
     /// True if another reader may have tasks that this run should have seen.
     bool is_partial() const { return held_elsewhere > 0 || has_company; }
@@ -51,9 +50,6 @@ struct inspection_result {
 /// Where else tasks are that the user may have expected: one message for each place.
 std::vector<std::string> render_hints(const inspection_result& result,
                                       const failed_options& options);
-
-/// The warning about `other_sources`, which must not be empty.
-std::string render_other_sources(const inspection_result& result, const failed_options& options);
 
 /// The last line: `3 retried, 1 not found`.
 std::string render_summary(const inspection_result& result, const failed_options& options);

@@ -56,8 +56,6 @@ void explain(const inspection_result& result, const failed_options& options, rep
     }
     for (const std::string& each : render_hints(result, options))
         say.info(each);
-    if (!result.other_sources.empty() && result.done > 0)
-        say.warning(render_other_sources(result, options));
     if (result.ended_by != 0) {
         say.warning(fmt::format("interrupted; the tasks that were not checked stay in '{}'",
                                 options.failed_queue));
@@ -82,7 +80,7 @@ int run(const invocation& call) {
     if (!print(result, options))
         return exit_by_signal(SIGPIPE);
     explain(result, options, session.log());
-    if (options.what != action::show && !result.problem.has_value())
+    if (options.what != action::show && (!result.problem || result.done + result.not_done > 0))
         session.log().plain(render_summary(result, options));
     return exit_status_of(result);
 }

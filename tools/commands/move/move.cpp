@@ -1,11 +1,11 @@
 #include <commands/move/move.hpp>
 
-#include <commands/move/move_target.hpp>
 #include <commands/move/options.hpp>
 #include <common/cli/selection_options.hpp>
 #include <common/task_format/format.hpp>
 #include <common/task_format/task_parser.hpp>
 #include <common/units/number.hpp>
+#include <queues/admin/transfer.hpp>
 #include <queues/admin/work_queue_pass.hpp>
 #include <queues/browse/dead_letters.hpp>
 #include <queues/browse/unknown_outcome.hpp>
@@ -50,14 +50,16 @@ std::vector<std::string> occupied_retry_queues(const stats::queue_status& found)
     return queues;
 }
 
-/// *Lifetimes*: the session, the options and the target are borrowed.
+/// *Lifetimes*: the session, the options, the target and the outlet are borrowed.
 class mover {
   public:
-    mover(session& session, const move_options& options, move_target& target)
+    mover(session& session, const move_options& options, move_target& target,
+          control_channel& outlet)
         : session_(session),
           options_(options),
           from_(options.from),
           target_(target),
+          outlet_(outlet),
           search_(options.selection),
           reader_(session.pool(), options.reader) {}
 
@@ -80,7 +82,7 @@ class mover {
             throw advice_error(problem);
         }
         int exit_status = co_await read_sources(source);
-        target_.outlet().close();
+        outlet_.close();
         co_await session_.pool().disconnect(purpose::main);
         target_.close();
         if (problem_)
@@ -107,7 +109,10 @@ class mover {
     }
 
   private:
-    bool wants_more() const { return !problem_ && search_.found_count() != options_.count; }
+    bool wants_more() const {
+        return !problem_ && !(transfer_ && transfer_->has_stopped()) &&
+               search_.found_count() != options_.count;
+    }
 
     /// A mistyped source must not leave a new target behind. With --retries, the source may be the
     /// very queue that is to be created.
@@ -139,8 +144,12 @@ class mover {
         std::string overtaken_queue;
         for (auto queue = queues.begin(); queue != queues.end() && wants_more(); ++queue) {
             pass_ = std::make_unique<browse::queue_pass>(session_.pool(), session_.log());
+            transfer_ = std::make_unique<transfer>(*pass_, target_, make_transfer_plan());
             const browse::pass_plan plan = make_plan(*queue);
             const int exit_status = co_await pass_over(session_, source, *pass_, plan, planner);
+            moved_count_ += transfer_->moved_count();
+            has_lost_acks_ |= transfer_->has_lost_acks();
+            problem_ = transfer_->problem();
             if (options_.is_search() && pass_->signal() != 0)
                 session_.log().warning(
                     fmt::format("interrupted; the order in '{}' may have changed", *queue));
@@ -171,8 +180,8 @@ class mover {
         if (!options_.is_search())
             return;
         if (is_timer_queue(source.name) && !is_lease_of(owner_of(source.name), source.name))
-            plan.keeping.copy = browse::copy_for_retry_queue;
-        else if (!source.is_ours && !source.is_requeue_free)
+            plan.keeping.prefers_copies = true;
+        else if (!source.is_ours && source.requeues.is_counted())
             throw advice_error(
                 {fmt::format("'{}' was not read: it may belong to another application, and on this "
                              "broker a selection would alter its other messages",
@@ -185,47 +194,32 @@ class mover {
         return {.queue = queue,
                 .on_alarm = options_.has_target_broker() ? browse::alarm_rule::ignore
                                                          : browse::alarm_rule::refuse,
+                .is_unchecked = options_.is_unchecked,
                 .limit = options_.count,
-                .outlet = &target_.outlet(),
-                .visit =
-                    [this](browse::read_task task) {
-                        return add(std::make_shared<browse::read_task>(std::move(task)));
-                    },
-                .make_room = [this] { return end_group(); },
-                .conclude = [this] { return end_group(); }};
+                .outlet = &outlet_,
+                .visit = std::bind_front(&mover::visit, this),
+                .make_room = [this] { return transfer_->end_group(); },
+                .conclude = [this] { return transfer_->end_group(); }};
     }
 
-    asio::awaitable<void> add(std::shared_ptr<browse::read_task> task) {
-        if (!wants_more() || (options_.takes_retries && !is_waiting_retry(task->message)) ||
-            !search_.check(task->message)) {
-            pass_->keep(std::move(*task));
-            co_return;
-        }
-        std::optional<advice> obstacle;
-        try {
-            if (room_ == 0)
-                room_ = co_await target_.start_group();
-            if (room_ == 0)
-                obstacle = target_.explain_lack_of_room();
-            else
-                co_await publish(task);
-        } catch (const error& fault) {
-            obstacle = advise(fault, target_.context());
-        }
-        if (obstacle) {
-            stop(*obstacle);
-            pass_->keep(std::move(*task));
-            co_return;
-        }
-        if (--room_ == 0)
-            co_await end_group();
+    transfer_plan make_transfer_plan() {
+        return {.publish = std::bind_front(&mover::publish, this), .on_stop = [this] {
+                    if (!options_.is_search()) // a search copies the rest to keep their order
+                        pass_->reader().stop();
+                }};
     }
 
-    asio::awaitable<void> publish(std::shared_ptr<browse::read_task> task) {
-        control_channel& outlet = target_.outlet();
-        co_await outlet.ready();
-        spec::basic::properties properties = task->message.properties();
-        table headers(task->message.headers());
+    asio::awaitable<void> visit(browse::read_task task) {
+        if (!wants_more() || (options_.takes_retries && !is_waiting_retry(task.message)) ||
+            !search_.check(task.message))
+            pass_->keep(std::move(task));
+        else
+            co_await transfer_->add(std::move(task));
+    }
+
+    asio::awaitable<void> publish(const delivery& task, outcome_handler on_outcome) {
+        spec::basic::properties properties = task.properties();
+        table headers(task.headers());
         // Remove CC and BCC, or the broker would route the task to those queues again. Also remove
         // the delivery counts, which the broker has added and the producer did not send.
         for (const std::string_view each : {cc_header, bcc_header, broker_headers::delivery_count,
@@ -237,78 +231,25 @@ class mover {
             properties.expiration.reset();
             headers.erase(due_in_header).erase(due_at_header).erase(wait_end_header);
         }
-        if (properties.user_id.value_or(outlet.login()) != outlet.login()) {
+        if (properties.user_id.value_or(outlet_.login()) != outlet_.login()) {
             properties.user_id.reset();
             session_.log().warning_once("removing the user_id of tasks that another user has "
                                         "published, because the broker would reject it");
         }
         table annotated = headers;
-        note_delivery(annotated, task->message,
-                      may_move_dead_letters_
-                          ? browse::origin_when_moved(task->message, target_.name())
-                          : origin_of(task->message));
+        note_delivery(annotated, task,
+                      may_move_dead_letters_ ? browse::origin_when_moved(task, target_.name())
+                                             : origin_of(task));
         properties.headers = annotated.view();
-        const std::string_view body = task->message.body();
+        const std::string_view body = task.body();
         if (wire::measure(properties).size > browse::small_properties_size_max) {
             const publish_outcome outcome =
-                co_await outlet.publish(target_.name(), properties, body);
+                co_await outlet_.publish(target_.name(), properties, body);
             if (outcome.code() != errc::header_exceeds_frame_max)
-                co_return on_outcome(*task, outcome);
+                co_return on_outcome(outcome);
             properties.headers = headers.view();
         }
-        outlet.publish(
-            target_.name(), properties, body,
-            [this, task](const publish_outcome& outcome) { on_outcome(*task, outcome); });
-    }
-
-    void on_outcome(browse::read_task& task, const publish_outcome& outcome) {
-        if (outcome.confirmed()) {
-            confirmed_.push_back(std::move(task));
-            return;
-        }
-        pass_->keep(std::move(task));
-        if (outcome.code() == reply_code::access_refused)
-            stop(advise(outcome.code(), outcome.text(), target_.context()));
-        else if (outcome.what() == publish_outcome::kind::unknown)
-            stop({fmt::format("'{}' did not confirm a task ({}), so the outcome is unknown",
-                              target_.name(), outcome.text()),
-                  doubt, exit_code::temporary});
-        else
-            stop({fmt::format("'{}' did not accept a task: {} ({})", target_.name(),
-                              to_string(outcome.what()), outcome.text()),
-                  "it may be full or unavailable; the remaining tasks were not moved",
-                  exit_code::temporary});
-    }
-
-    /// Ends a group of published tasks. Acknowledges the originals only if the target has confirmed
-    /// their copies and has not dropped any task. Otherwise they stay in the source queue.
-    asio::awaitable<void> end_group() {
-        room_ = 0;
-        co_await target_.outlet().drain();
-        std::optional<advice> problem;
-        try {
-            problem = co_await target_.check_group(static_cast<std::uint32_t>(confirmed_.size()));
-        } catch (const error& fault) {
-            problem = advise_on_change(fault, target_.context(), doubt);
-        }
-        if (problem)
-            stop(*problem);
-        else
-            moved_count_ += confirmed_.size();
-        for (browse::read_task& each : std::exchange(confirmed_, {}))
-            if (problem)
-                pass_->keep(std::move(each));
-            else
-                pass_->reader().acknowledge(each.where, [this](settle_result result) {
-                    has_lost_acks_ |= result != settle_result::sent;
-                });
-    }
-
-    void stop(const advice& reason) {
-        if (!options_.is_search()) // a search must copy the remaining tasks to keep their order
-            pass_->reader().stop();
-        if (!problem_)
-            problem_ = reason;
+        outlet_.publish(target_.name(), properties, body, std::move(on_outcome));
     }
 
     asio::awaitable<void> report_remaining_tasks() {
@@ -338,19 +279,16 @@ class mover {
                 log.plain("  taskwire move " + shell_operands({queue, target_.name()}));
     }
 
-    static constexpr const char* doubt =
-        "some tasks may be in both queues; run the command again to move the rest";
-
     session& session_;
     const move_options& options_;
     std::string from_;
     move_target& target_;
+    control_channel& outlet_;
     std::unique_ptr<browse::queue_pass> pass_;
+    std::unique_ptr<transfer> transfer_;
     task_search search_;
     bool may_move_dead_letters_ = false;
     stats::status_reader reader_;
-    std::uint32_t room_ = 0;                   // how many more tasks the current group may have
-    std::vector<browse::read_task> confirmed_; // the confirmed tasks of the current group
     std::optional<advice> problem_;
     std::uint64_t moved_count_ = 0;
     bool has_lost_acks_ = false;
@@ -368,9 +306,13 @@ int run_move(const invocation& call) {
     if (options.has_target_broker())
         other_broker.emplace(session.executor(), resolve(options.target, call.command, "--to-url"),
                              options.target, session.log());
-    move_target target(session, other_broker ? *other_broker : session.pool(), options.to,
-                       options.checks);
-    mover tasks(session, options, target);
+    connection_pool& target_pool = other_broker ? *other_broker : session.pool();
+    target_pool.on_blocked(purpose::copies, [&session](bool is_blocked, std::string_view reason) {
+        session.log().warning(describe_blocked(is_blocked, reason));
+    });
+    move_target target(session, target_pool, options.to, options.is_unchecked);
+    control_channel outlet(target_pool, purpose::copies);
+    mover tasks(session, options, target, outlet);
     return session.run(tasks.move(), [&] { target.close(); });
 }
 

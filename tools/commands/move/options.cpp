@@ -2,6 +2,7 @@
 
 #include <commands/move/move.hpp>
 #include <common/cli/takes.hpp>
+#include <queues/admin/work_queue_pass.hpp>
 
 #include <fmt/format.h>
 
@@ -24,8 +25,9 @@ command_help move_help() {
              "tasks that are ready when it starts, with their properties and headers.",
              "It stops if TO is full or discards tasks. AMQP does not reveal a length limit that a "
              "policy sets. So unless TO is declared to reject tasks when it is full, tasks go one "
-             "at a time, and no faster than its consumers take them. With --api-url, it reads the "
-             "limits of TO instead.",
+             "at a time, and it stops if the consumers of TO do not keep up. With --api-url, it "
+             "reads "
+             "the limits of TO instead.",
              "Delayed tasks and retries stay behind, and "
              "it prints the commands that move them.",
              "With a selection, the other tasks are replaced with copies, in their order.",
@@ -46,10 +48,7 @@ command_table table_of(move_options& out) {
           "Move waiting retries instead, so that they run now",
           "TO defaults to FROM. Delayed tasks keep their start time."},
          {"--create", takes::nothing(out.shared.create), "Create TO if it is missing"},
-         {"--unchecked", takes::nothing(out.checks.are_skipped),
-          "Assume that TO has no limit that drops tasks"},
-         {"--cautious", takes::nothing(out.checks.stops_in_doubt),
-          "Stop instead of warning if TO could drop tasks unnoticed"},
+         unchecked_option(out.is_unchecked),
          {"--to-url", takes::texts("URL", out.target.urls),
           "Destination broker (default: the same as --url)",
           "Options such as --cacert apply only to FROM. Use the URL's parameters for TO."},
@@ -79,8 +78,6 @@ std::optional<move_options> parse_move_options(const invocation& call) {
         throw usage_error(fmt::format("unexpected argument '{}'", queues->at(2)));
     if (!options.shared.create)
         warn_if_typed(line, {"--queue-type"}, "without --create", options.shared.warnings);
-    if (options.checks.stops_in_doubt)
-        warn_if_typed(line, {"--unchecked"}, "with --cautious", options.shared.warnings);
     options.selection = make_selection(options.selected);
     options.from = queues->front();
     options.to = queues->back();

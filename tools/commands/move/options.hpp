@@ -1,6 +1,5 @@
 #pragma once
 
-#include <commands/move/move_target.hpp>
 #include <common/cli/selection_options.hpp>
 #include <queues/admin/session.hpp>
 
@@ -19,7 +18,7 @@ struct move_options {
     task_selection selection;
     std::string from;
     std::string to;
-    target_checks checks;
+    bool is_unchecked = false;
     bool takes_retries = false;
 
     bool is_search() const { return takes_retries || !selection.is_everything(); }

@@ -36,6 +36,7 @@ struct peek_options {
     bool is_json = false;
     bool copies = false;
     bool is_quick = false;
+    bool is_unchecked = false;
 };
 
 command_table table_of(peek_options& out) {
@@ -52,9 +53,9 @@ command_table table_of(peek_options& out) {
              "Where a requeue would count towards a delivery limit, or workers would count it as a "
              "crash, a task "
              "is replaced with a confirmed copy at the end of the queue. A copy loses its "
-             "exchange, routing key and x-death header, and its TTL starts again. Workers restore "
+             "exchange and routing key, and its TTL starts again. Workers restore "
              "what they need, but other applications do not, so their queues are copied only with "
-             "--copy.",
+             "--copy, apart from the dead letters that a requeue could drop.",
              "To keep the order of an idle or paused queue of up to 10,000 tasks, all its tasks "
              "are then usually copied. "
              "With a selection, the whole queue is read."},
@@ -76,9 +77,11 @@ command_table table_of(peek_options& out) {
           "Put back copies, even if that alters the messages"},
          {"--quick", takes::nothing(out.is_quick),
           "Touch only the tasks shown, even if that changes the order",
-          "The other tasks then keep their TTL. Use this for a peek that runs regularly."}},
+          "The other tasks then keep their TTL. Use this for a peek that runs regularly."},
+         unchecked_option(out.is_unchecked)},
         out.shared);
     add_selection_options(table, out.selected);
+    table.typed_only.insert("--unchecked");
     return table;
 }
 
@@ -106,13 +109,14 @@ struct peek_result {
 /// every requeue of a task except the first.
 bool would_gain_crashes(const delivery& task) {
     const crash_marks marks = crash_marks_of(task);
-    return marks.noted > 0 || (marks.is_redelivered && marks.counted);
+    return marks.noted > 0 || (task.redelivered() && marks.counted);
 }
 
 void choose_return_mode(reporter& log, bool copies, const source_queue& source,
                         browse::pass_plan& plan) {
-    if (source.is_requeue_free && !copies) {
-        if (!source.is_classic) // on a classic queue, even one requeue looks like a crash
+    if (!source.requeues.is_counted() && !copies) {
+        if (!source.requeues
+                 .is_classic()) // on a classic queue, even one requeue looks like a crash
             plan.keeping.needs_copy = would_gain_crashes;
         else if (!source.is_ours)
             log.info(
@@ -121,8 +125,9 @@ void choose_return_mode(reporter& log, bool copies, const source_queue& source,
                             source.name));
         // No worker reads a failed queue or another application's queue, so a requeue is harmless.
         if (!source.is_ours || plan.keeping.copy == browse::copy_to_keep) {
-            plan.keeping.copy = nullptr;
-            plan.on_alarm = browse::alarm_rule::ignore;
+            plan.keeping.prefers_copies = false;
+            plan.on_alarm = source.requeues.is_classic() ? browse::alarm_rule::ignore
+                                                         : browse::alarm_rule::requeue;
         }
         return;
     }
@@ -139,7 +144,7 @@ void choose_return_mode(reporter& log, bool copies, const source_queue& source,
                          "this broker a requeue counts towards its delivery limit",
                          source.name),
              "--copy replaces the messages read with copies at the end of the queue, which "
-             "lose their exchange, routing key, x-death and user_id",
+             "lose their exchange, routing key and user_id, and on RabbitMQ 3 their x-death",
              exit_code::configuration});
 }
 
@@ -161,6 +166,8 @@ class peeker {
     asio::awaitable<int> read() {
         browse::pass_plan plan;
         plan.queue = queue_;
+        plan.on_alarm = browse::alarm_rule::requeue_if_unchecked;
+        plan.is_unchecked = options_.is_unchecked;
         plan.limit = options_.count;
         plan.visit = std::bind_front(&peeker::visit, this);
         plan.make_room = plan.conclude = [this] { return release_held(); };
@@ -217,8 +224,8 @@ class peeker {
         choose_return_mode(session_.log(), options_.copies, source, plan);
         if (is_search_) {
             plan_search(pass_, plan);
-        } else if (source.is_ours && plan.keeping.copy != nullptr && !options_.is_quick) {
-            has_queue_ttl_ = source.has_ttl;
+        } else if (source.is_ours && plan.keeping.prefers_copies && !options_.is_quick) {
+            has_queue_ttl_ = source.arguments.find("x-message-ttl").has_value();
             needs_copy_ = std::exchange(plan.keeping.needs_copy, nullptr);
             plan.approve = std::bind_front(&peeker::check_order, this, plan.approve);
         }
@@ -284,7 +291,7 @@ class peeker {
             if (needs_copy(each.message))
                 pass_.keep(std::move(each));
             else
-                pass_.reader().keep(each.where);
+                pass_.requeue(std::move(each));
         co_return;
     }
 

@@ -14,6 +14,9 @@ struct crash_marks {
     /// The crashes that the queue has counted since that copy. Empty if the queue does not count
     /// deliveries.
     std::optional<std::uint64_t> counted = 0;
+    /// True for a dead letter that has brought a delivery count at which any return could drop it.
+    /// Only a copy clears that count.
+    bool needs_copy = false;
 };
 
 } // namespace taskwire::tools

@@ -54,15 +54,30 @@ bool has_flag(const delivery& task, std::string_view name) {
 ///
 /// RabbitMQ 4.3 keeps a separate count that includes requeues without a failure. The first such
 /// requeue is not a crash, because the delivery may never have arrived. Later requeues count as
-/// crashes, because otherwise a task could be requeued for ever.
+/// crashes, because otherwise a task could be requeued for ever. Failed deliveries beyond that
+/// count were in a dead letter's source queue.
 std::optional<std::uint64_t> count_crashes(const delivery& task) {
     if (!task.redelivered())
         return 0;
     const std::uint64_t returned = task.acquired_count();
     if (returned > 0)
-        return std::max(task.delivery_count(), returned - 1);
+        return std::max(std::min(task.delivery_count(), returned), returned - 1);
     return header_of(task, broker_headers::delivery_count) ? std::optional(task.delivery_count())
                                                            : std::nullopt;
+}
+
+/// True if the delivery count seems to come from the queue that has dead-lettered the task. Such a
+/// task arrives with two equal counts, or before RabbitMQ 4.3 with one, but so does a task that has
+/// crashed here. A copy never qualifies, so the first copy ends any such mistake.
+/// Source: RabbitMQ 4.0.5 and 4.3.5, rabbit_fifo_client.erl, add_delivery_count_header/2.
+bool has_count_of_source(const delivery& task) {
+    const auto is_failure = [](const death_record& each) {
+        return each.reason == "rejected" || each.reason == "delivery_limit";
+    };
+    const std::uint64_t count = dead_letter_count_of(task);
+    const std::uint64_t returned = task.acquired_count();
+    return count > 0 && (returned == 0 || returned == count) &&
+           !header_of(task, routing_key_header) && std::ranges::any_of(deaths_of(task), is_failure);
 }
 
 /// Later than any real start time, yet small enough that arithmetic on it cannot overflow.
@@ -114,6 +129,8 @@ crash_marks crash_marks_of(const delivery& task) {
     crash_marks marks{.is_redelivered = task.redelivered(),
                       .noted = count_in(headers, crashes_header),
                       .counted = count_crashes(task)};
+    if (has_count_of_source(task))
+        marks = {.noted = marks.noted, .needs_copy = task.delivery_count() > rejection_count};
     if (!lease_of(task).empty())
         ++marks.noted;
     return marks;
@@ -125,6 +142,10 @@ bool is_redelivered(const delivery& task) {
 
 bool is_line(const delivery& task) {
     return has_flag(task, line_header);
+}
+
+bool was_replied(const delivery& task) {
+    return has_flag(task, replied_header);
 }
 
 std::string_view lease_of(const delivery& task) {
@@ -216,6 +237,10 @@ failure_record failure_of(const delivery& task) {
 
 bool was_dead_lettered(const delivery& task) {
     return header_of(task, broker_headers::death).has_value();
+}
+
+std::uint64_t dead_letter_count_of(const delivery& task) {
+    return task.redelivered() && was_dead_lettered(task) ? task.delivery_count() : 0;
 }
 
 std::vector<death_record> deaths_of(const delivery& task) {

@@ -29,6 +29,9 @@ bool is_redelivered(const delivery& task);
 /// True if the sender has marked the body as a line; see line_header.
 bool is_line(const delivery& task);
 
+/// True if the task's caller has been told of its failure; see replied_header.
+bool was_replied(const delivery& task);
+
 /// The lease queue that the task has returned from, or that its copy waits in; "" if none.
 std::string_view lease_of(const delivery& task);
 /// The `task-lease-turn` of a task's copy in a lease queue, which grows with each renewal.
@@ -79,6 +82,12 @@ struct failure_record {
 failure_record failure_of(const delivery& task);
 
 bool was_dead_lettered(const delivery& task);
+
+/// The delivery count of a dead letter; 0 for other messages. Where dead letters keep their count,
+/// it includes the failed deliveries in the source queue.
+std::uint64_t dead_letter_count_of(const delivery& task);
+/// The count of an ordinary dead letter, which its consumer has rejected at the first delivery.
+inline constexpr std::uint64_t rejection_count = 1;
 
 /// An entry of `x-death`.
 struct death_record {

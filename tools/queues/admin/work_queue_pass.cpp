@@ -1,9 +1,9 @@
 #include <queues/admin/work_queue_pass.hpp>
 
+#include <common/cli/takes.hpp>
 #include <common/task_format/format.hpp>
 #include <common/task_format/task_parser.hpp>
 #include <common/units/number.hpp>
-#include <queues/broker/queue_traits.hpp>
 #include <queues/browse/dead_letters.hpp>
 #include <queues/browse/unknown_outcome.hpp>
 #include <queues/stats/roll_call_locator.hpp>
@@ -64,78 +64,33 @@ bool is_failed_queue_name(const std::string& name) {
     return name.ends_with(failed_queue_of(""));
 }
 
+std::optional<std::string_view> text_argument(const table& arguments, std::string_view name) {
+    const auto value = arguments.find(name);
+    return value ? value->as_string() : std::nullopt;
+}
+
+bool has_arguments_like_ours(const table& arguments) {
+    return text_argument(arguments, "x-dead-letter-exchange") == "" &&
+           text_argument(arguments, "x-overflow") == "reject-publish";
+}
+
 /// Returns the name of the failed queue that belongs to `queue`. A work queue of taskwire
 /// dead-letters to its failed queue, so its arguments reveal a name that was set with
 /// --failed-queue.
 std::string failed_queue_named_in(const table& arguments, const std::string& queue) {
-    const auto text = [&arguments](const char* name) {
-        const auto value = arguments.find(name);
-        return value ? value->as_string() : std::nullopt;
-    };
     if (is_failed_queue_name(queue))
         return queue;
-    const auto target = text("x-dead-letter-routing-key");
-    const bool is_like_ours = text("x-dead-letter-exchange") == "" &&
-                              text("x-overflow") == "reject-publish" && !is_timer_queue(queue);
+    const auto target = text_argument(arguments, "x-dead-letter-routing-key");
+    const bool is_like_ours = has_arguments_like_ours(arguments) && !is_timer_queue(queue);
     return target && is_like_ours ? std::string(*target) : failed_queue_of(queue);
 }
 
-asio::awaitable<bool> is_used_by_taskwire(control_channel& control, std::string queue,
-                                          std::string failed, broker_facts facts) {
-    const bool has_failed_queue = co_await is_our_failed_queue(control, failed, facts);
-    if (has_failed_queue)
-        co_return true;
-    try {
-        stats::roll_call_locator locator(control);
-        const stats::roll_call_site site = co_await locator.locate(queue);
-        co_return site.is_in_use();
-    } catch (const error& fault) {
-        if (!is_channel_error(fault))
-            throw;
-    }
-    co_return false;
-}
-
-/// *Errors*: throws advice_error if the queue must not be read.
-asio::awaitable<source_queue> examine_source(client main_client, control_channel& control,
-                                             std::string queue) {
-    std::optional<queue_counts> counts = queue_counts{};
-    try {
-        counts = co_await read_counts(control, queue);
-    } catch (const error& fault) {
-        if (fault.code() != reply_code::access_refused) // the user may still consume
-            throw;
-    }
-    if (!counts)
-        throw advice_error(missing_queue(queue));
-    const bool has_consumers = counts->consumers > 0;
-    const queue_kind kind = co_await read_queue_kind(main_client, queue, control.broker());
-    if (kind == queue_kind::stream)
-        throw advice_error({fmt::format("'{}' is a stream", queue),
-                            "tasks need a quorum or a classic queue", exit_code::configuration});
-    const planned_queue usual = plan_work_queue(
-        queue, kind == queue_kind::classic ? queue_type::classic : queue_type::quorum,
-        failed_queue_of(queue));
-    const queue_inspection found = co_await inspect_queue(control, usual);
-    const queue_traits& traits = found.traits;
-    if (traits.is_auto_delete && !has_consumers)
-        throw advice_error(
-            {fmt::format("'{}' is auto-delete, so reading it would delete it", queue),
-             "start a consumer first, and keep it running", exit_code::configuration});
-    if (traits.has_single_active_consumer && has_consumers)
-        throw advice_error({fmt::format("'{}' delivers only to its active consumer", queue),
-                            "stop its consumers first", exit_code::temporary});
-    const broker_facts facts = co_await broker_facts_of(main_client);
-    source_queue source{queue};
-    source.is_classic = kind == queue_kind::classic || !traits.may_be_quorum();
-    source.has_ttl = found.arguments.find("x-message-ttl").has_value();
-    source.is_requeue_free = source.is_classic || facts.has_free_requeue;
-    const std::string failed = failed_queue_named_in(found.arguments, queue);
-    source.is_ours = co_await is_used_by_taskwire(control, queue, failed, facts);
-    if (!source.is_ours && failed != queue && failed != failed_queue_of(queue))
-        source.is_ours = co_await is_our_failed_queue(control, failed_queue_of(queue), facts);
-    source.may_hold_dead_letters = !source.is_ours || is_failed_queue_name(queue);
-    co_return source;
+browse::limit_effect limit_effect_of(queue_kind kind, const queue_inspection& found) {
+    if (kind == queue_kind::classic || !found.traits.may_be_quorum())
+        return browse::limit_effect::none;
+    const bool moves = has_arguments_like_ours(found.arguments) &&
+                       text_argument(found.arguments, "x-dead-letter-strategy") == "at-least-once";
+    return moves ? browse::limit_effect::moves : browse::limit_effect::drops;
 }
 
 /// If the queue seems empty, asks its leader for the count, because a quorum queue without a leader
@@ -153,31 +108,101 @@ asio::awaitable<bool> check_leader(browse::queue_pass& pass, std::string queue) 
 
 asio::awaitable<void> read_source(client main_client, browse::queue_pass& pass,
                                   browse::pass_plan plan, pass_planner adapt) {
-    const source_queue source = co_await examine_source(main_client, pass.copies(), plan.queue);
-    plan.keeping.copy = source.is_ours ? copy_for_work_queue : copy_for_foreign_queue;
-    if (is_failed_queue_name(source.name))
+    std::optional<source_queue> source =
+        co_await examine_queue(main_client, pass.copies(), plan.queue);
+    if (!source)
+        throw advice_error(missing_queue(plan.queue));
+    source->is_ours = co_await is_used_by_taskwire(pass.copies(), plan.queue, source->arguments);
+    source->may_hold_dead_letters = !source->is_ours || is_failed_queue_name(plan.queue);
+    plan.keeping.copy = source->is_ours ? copy_for_work_queue : copy_for_foreign_queue;
+    if (is_failed_queue_name(plan.queue))
         plan.keeping.copy = browse::copy_to_keep;
+    if (is_timer_queue(plan.queue))
+        plan.keeping.copy = browse::copy_for_retry_queue;
     plan.keeping.may_have_workers = true;
-    plan.is_classic = source.is_classic;
-    plan.approve = std::bind_front(check_leader, std::ref(pass), source.name);
-    adapt(source, plan);
-    if (plan.keeping.copy == nullptr && !source.is_classic) { // a requeue would drop these
-        plan.keeping.copy = browse::copy_to_keep;
-        plan.keeping.needs_copy = browse::has_exceeded_delivery_limit;
-    }
+    plan.requeues = source->requeues;
+    plan.approve = std::bind_front(check_leader, std::ref(pass), plan.queue);
+    adapt(*source, plan);
     const browse::pass_end end = co_await pass.run(main_client, plan);
     if (end == browse::pass_end::no_such_queue)
-        throw advice_error(missing_queue(source.name));
-    if (end == browse::pass_end::alarm)
-        throw advice_error({pass.alarm() + ", so no task was read",
-                            "try again when the alarm has ended", exit_code::temporary});
+        throw advice_error(missing_queue(plan.queue));
 }
 
 } // namespace
 
+asio::awaitable<queue_inspection> inspect_usual_queue(control_channel& control, std::string queue) {
+    const broker_facts facts = co_await control.facts();
+    const planned_queue usual =
+        is_failed_queue_name(queue)
+            ? plan_failed_queue(queue, facts)
+            : plan_work_queue(queue, queue_type::quorum, failed_queue_of(queue));
+    queue_inspection found = co_await inspect_queue(control, usual);
+    co_return found;
+}
+
+asio::awaitable<std::optional<source_queue>>
+examine_queue(client main_client, control_channel& control, std::string queue) {
+    std::optional<queue_counts> counts = queue_counts{};
+    try {
+        counts = co_await read_counts(control, queue);
+    } catch (const error& fault) {
+        if (fault.code() != reply_code::access_refused) // the user may still consume
+            throw;
+    }
+    if (!counts)
+        co_return std::nullopt;
+    const bool has_consumers = counts->consumers > 0;
+    const queue_inspection found = co_await inspect_usual_queue(control, queue);
+    queue_kind kind = queue_kind::unknown;
+    if (!found.traits.is_complete)
+        kind = co_await read_queue_kind(main_client, queue, control.broker());
+    if (kind == queue_kind::stream)
+        throw advice_error({fmt::format("'{}' is a stream", queue),
+                            "tasks need a quorum or a classic queue", exit_code::configuration});
+    if (found.traits.is_auto_delete && !has_consumers)
+        throw advice_error(
+            {fmt::format("'{}' is auto-delete, so reading it would delete it", queue),
+             "start a consumer first, and keep it running", exit_code::configuration});
+    if (found.traits.has_single_active_consumer && has_consumers)
+        throw advice_error({fmt::format("'{}' delivers only to its active consumer", queue),
+                            "stop its consumers first", exit_code::temporary});
+    const broker_facts facts = co_await broker_facts_of(main_client);
+    source_queue source{queue};
+    source.requeues = browse::requeue_rule(limit_effect_of(kind, found), facts);
+    source.arguments = found.arguments;
+    co_return source;
+}
+
+asio::awaitable<bool> is_used_by_taskwire(control_channel& control, std::string queue,
+                                          table arguments) {
+    const broker_facts facts = co_await control.facts();
+    const std::string failed = failed_queue_named_in(arguments, queue);
+    bool is_used = co_await is_our_failed_queue(control, failed, facts);
+    try {
+        if (!is_used) {
+            stats::roll_call_locator locator(control);
+            const stats::roll_call_site site = co_await locator.locate(queue);
+            is_used = site.is_in_use();
+        }
+    } catch (const error& fault) {
+        if (!is_channel_error(fault))
+            throw;
+    }
+    if (!is_used && failed != queue && failed != failed_queue_of(queue))
+        is_used = co_await is_our_failed_queue(control, failed_queue_of(queue), facts);
+    co_return is_used;
+}
+
+option unchecked_option(bool& out) {
+    return {
+        "--unchecked", takes::nothing(out), "Assume that no queue has a limit that drops tasks",
+        "Tasks that cannot be copied, as in a broker alarm or without the write permission, are "
+        "then requeued."};
+}
+
 void requeue_foreign_messages(const source_queue& source, browse::pass_plan& plan) {
-    if ((source.is_requeue_free && !source.is_ours) || is_timer_queue(source.name))
-        plan.keeping.copy = nullptr;
+    if ((!source.requeues.is_counted() && !source.is_ours) || is_timer_queue(source.name))
+        plan.keeping.prefers_copies = false;
 }
 
 void plan_search(browse::queue_pass& pass, browse::pass_plan& plan) {
@@ -185,9 +210,10 @@ void plan_search(browse::queue_pass& pass, browse::pass_plan& plan) {
     plan.is_search = true;
     plan.keeping.needs_copy = nullptr;
     plan.limit = requeued_count_max;
-    if (plan.keeping.copy == nullptr)
+    if (!plan.keeping.prefers_copies)
         return;
-    plan.on_alarm = browse::alarm_rule::refuse;
+    if (plan.on_alarm != browse::alarm_rule::refuse)
+        plan.on_alarm = browse::alarm_rule::requeue_if_unchecked;
     plan.approve = [&pass, approve = plan.approve] {
         pass.reader().read_all_in_parts();
         return approve();
@@ -258,8 +284,8 @@ asio::awaitable<int> pass_over(session& session, client main_client, browse::que
             problem = advise(fault, context);
     }
     int exit_status = problem ? session.fail(*problem) : 0;
-    if (pass.may_have_duplicated())
-        exit_status = session.fail(advise_on_broken_copying(plan.queue));
+    if (const std::optional<advice> harm = pass.harm())
+        exit_status = session.fail(*harm);
     if (owns_client) {
         pass.copies().close();
         co_await session.pool().disconnect(purpose::main);

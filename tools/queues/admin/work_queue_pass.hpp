@@ -2,10 +2,12 @@
 
 #include <common/cli/selection_options.hpp>
 #include <queues/admin/session.hpp>
+#include <queues/broker/queue_traits.hpp>
 #include <queues/broker/related_queues.hpp>
 #include <queues/browse/queue_pass.hpp>
 
 #include <functional>
+#include <optional>
 #include <string>
 
 namespace taskwire::tools::admin {
@@ -13,12 +15,27 @@ namespace taskwire::tools::admin {
 /// The properties of a queue that decide whether its tasks are put back by requeue or by copy.
 struct source_queue {
     std::string name;
-    bool is_classic = false;
-    bool is_requeue_free = false;       // a requeue does not count towards a delivery limit
+    browse::requeue_rule requeues = {};
+    table arguments = {};               // empty if they cannot be read
     bool is_ours = false;               // taskwire uses the queue, so consumers understand copies
-    bool has_ttl = false;               // has x-message-ttl; a TTL from a policy is not detected
     bool may_hold_dead_letters = false; // it is not known to be a work queue
 };
+
+/// Finds out the name, the requeue rule and the arguments of a queue; nothing if it is missing.
+/// *Errors*: throws advice_error if the queue must not be read.
+asio::awaitable<std::optional<source_queue>>
+examine_queue(client main_client, control_channel& control, std::string queue);
+
+/// Reads the arguments of an existing queue. The broker logs no error if taskwire has declared it
+/// as a quorum work queue, or as a failed queue with the usual name.
+asio::awaitable<queue_inspection> inspect_usual_queue(control_channel& control, std::string queue);
+
+/// True if taskwire has declared the failed queue of `queue`, or a worker has used its roll call.
+asio::awaitable<bool> is_used_by_taskwire(control_channel& control, std::string queue,
+                                          table arguments);
+
+/// The option --unchecked, which turns off the checks of a pass and of a move_target.
+option unchecked_option(bool& out);
 
 /// Adjusts the plan of a pass to the properties of the queue that will be read. *Errors*: throws
 /// advice_error if the queue must not be read.

@@ -12,7 +12,22 @@
 
 namespace taskwire::tools::browse {
 
-/// A message_copy drops the dead-letter headers, so the origin, the error and the time of the
+namespace {
+
+/// Returns false if nothing is left to remove.
+bool shrink(table& headers) {
+    if (headers.find(broker_headers::death))
+        drop_deaths(headers);
+    else if (headers.find(seen_by_header))
+        headers.erase(seen_by_header);
+    else
+        return false;
+    return true;
+}
+
+} // namespace
+
+/// A copy can lose the dead-letter headers, so the origin, the error and the time of the
 /// failure are saved in the headers that a worker would set.
 message_copy copy_to_keep(const delivery& task, std::string_view login) {
     message_copy copy(task.properties(), "", login);
@@ -52,10 +67,9 @@ asio::awaitable<void> publish_copy(control_channel& outlet, std::string_view que
     }
     co_await outlet.drain();
     auto outcome = co_await outlet.publish(queue, copy, body);
-    if (outcome.code() == errc::header_exceeds_frame_max) {
-        copy.headers().erase(seen_by_header);
-        auto second_outcome = co_await outlet.publish(queue, copy, body);
-        outcome = std::move(second_outcome);
+    while (outcome.code() == errc::header_exceeds_frame_max && shrink(copy.headers())) {
+        auto next_outcome = co_await outlet.publish(queue, copy, body);
+        outcome = std::move(next_outcome);
     }
     on_outcome(outcome);
 }

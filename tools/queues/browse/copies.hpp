@@ -17,8 +17,10 @@ inline constexpr std::size_t small_properties_size_max = 8'000;
 
 /// How a task that was read goes back to its queue. `login` is the user who publishes the copy.
 struct keeping_rules {
-    /// Makes the copy that replaces a task in its queue. If null, all tasks are requeued instead.
+    /// Makes the copy that replaces a task in its queue.
     message_copy (*copy)(const delivery& task, std::string_view login) = nullptr;
+    /// If false, only the tasks that the requeue_rule names are copied.
+    bool prefers_copies = true;
     /// Returns true if the task should rather be requeued, because a copy would alter it. Ignored
     /// if the broker counts a requeue as a failed delivery. May be null.
     bool (*prefers_requeue)(const delivery& task, std::string_view login) = nullptr;
@@ -40,11 +42,10 @@ message_copy copy_to_keep(const delivery& task, std::string_view login);
 /// order.
 message_copy copy_for_retry_queue(const delivery& task, std::string_view login);
 
-/// Publishes `copy`. If its headers exceed the frame size, it is sent again without the
-/// task-seen-by header (see run_marks). `on_outcome` is called by the end of the next
-/// control_channel::drain().
-/// *Errors*: throws taskwire::error if the broker cannot be reached; `on_outcome` is then not
-/// called.
+/// Publishes `copy`. If its headers exceed the frame size, it is sent again without x-death, and
+/// then without the task-seen-by header (see run_marks). `on_outcome` is called by the end of the
+/// next control_channel::drain(). *Errors*: throws taskwire::error if the broker cannot be reached;
+/// `on_outcome` is then not called.
 asio::awaitable<void> publish_copy(control_channel& outlet, std::string_view queue,
                                    message_copy& copy, std::string_view body,
                                    std::function<void(const publish_outcome&)> on_outcome);

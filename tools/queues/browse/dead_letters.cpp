@@ -21,6 +21,11 @@ std::string last_death_reason(const delivery& message) {
     return deaths.empty() ? "" : deaths.front().reason;
 }
 
+bool is_death_header(std::string_view name) {
+    return name == broker_headers::death || name.starts_with(broker_headers::first_death_prefix) ||
+           name.starts_with(broker_headers::last_death_prefix);
+}
+
 } // namespace
 
 std::vector<std::string> source_queues_of(const delivery& message) {
@@ -73,13 +78,22 @@ bool is_foreign_dead_letter(const delivery& message) {
            !message.headers().find(sequence_header);
 }
 
-bool has_failed_deliveries(const delivery& message) {
-    return message.redelivered() &&
-           message.delivery_count() > (last_death_reason(message) == "rejected" ? 1U : 0U);
+/// A worker would apply the time in an old x-death to the new delay note of a delayed task.
+void keep_deaths(table& headers, const delivery& message, const broker_facts& facts) {
+    const std::vector<death_record> deaths = deaths_of(message);
+    if (!facts.ignores_published_deaths || deaths.empty() || is_timer_queue(deaths.front().queue) ||
+        headers.find(due_in_header))
+        return;
+    for (const auto& [name, value] : message.headers())
+        if (is_death_header(name))
+            headers.append(name, value);
 }
 
-bool has_exceeded_delivery_limit(const delivery& message) {
-    return has_failed_deliveries(message) && last_death_reason(message) == "delivery_limit";
+void drop_deaths(table& headers) {
+    const table before = headers;
+    for (const auto& [name, value] : before.view())
+        if (is_death_header(name))
+            headers.erase(name);
 }
 
 } // namespace taskwire::tools::browse

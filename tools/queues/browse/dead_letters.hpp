@@ -24,19 +24,16 @@ bool may_be_delayed_task(const delivery& message);
 /// The origin of a message that moves from an unknown queue to `target`.
 task_origin origin_when_moved(const delivery& message, const std::string& target);
 
-/// Adds the origin and the source queues to the headers of a copy, which has no x-death.
+/// Adds the origin and the source queues to the headers of a copy, which can lose x-death.
 void save_origin(table& headers, const delivery& message);
 
 /// True for a dead letter that taskwire has neither published nor copied.
 bool is_foreign_dead_letter(const delivery& message);
 
-// From RabbitMQ 4.3 on, a quorum queue takes over the delivery count of a dead letter, and drops a
-// requeued message whose count is above the queue's own limit. No client can query that limit.
-// Source: RabbitMQ 4.3.5, rabbit_fifo.erl, maybe_set_msg_delivery_count and return_one.
-
-/// True if the count is more than the 1 that the rejection in the source queue has added.
-bool has_failed_deliveries(const delivery& message);
-/// True if the count was above the source queue's limit. By default, this queue has the same.
-bool has_exceeded_delivery_limit(const delivery& message);
+/// Gives a copy that stays in its queue the broker's history of the dead letter, if the broker
+/// treats that as ordinary headers. The history of a wait in a retry queue is not kept.
+void keep_deaths(table& headers, const delivery& message, const broker_facts& facts);
+/// Undoes keep_deaths(), for a copy that is too large.
+void drop_deaths(table& headers);
 
 } // namespace taskwire::tools::browse

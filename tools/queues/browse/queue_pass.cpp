@@ -36,12 +36,12 @@ asio::awaitable<pass_end> queue_pass::run(client main_client, pass_plan plan) {
         plan_.outlet = &copies_;
     reader_ = std::make_unique<queue_reader>(main_client, plan_.queue);
     returner_ = std::make_unique<returner>(main_client, *reader_, copies_, marks_, log_,
-                                           plan_.queue, plan_.keeping);
+                                           plan_.queue, plan_.keeping, plan_.requeues);
     pass_end end = pass_end::read;
     std::exception_ptr thrown;
     try {
         const broker_facts facts = co_await broker_facts_of(main_client);
-        end = co_await prepare(plan_.is_classic ? 0 : facts.default_priority);
+        end = co_await prepare(plan_.requeues.is_classic() ? 0 : facts.default_priority);
         if (end == pass_end::read)
             co_await read_all();
     } catch (const error&) {
@@ -75,15 +75,35 @@ asio::awaitable<pass_end> queue_pass::prepare(int default_priority) {
             co_return pass_end::not_approved;
     }
     co_await returner_->prepare();
-    const bool is_blocked = co_await has_alarm();
-    if (!is_blocked)
-        co_return pass_end::read;
-    if (plan_.on_alarm == alarm_rule::refuse ||
-        (plan_.on_alarm == alarm_rule::requeue_if_free && returner_->is_requeue_counted()))
-        co_return pass_end::alarm;
-    log_.warning(alarm() + "; the remaining tasks are requeued instead of copied");
-    returner_->requeue_only();
+    co_await check_copying();
     co_return pass_end::read;
+}
+
+/// Refuses before the first message is taken, because a message that needs a copy cannot go back
+/// without one.
+asio::awaitable<void> queue_pass::check_copying() {
+    // A queue that seems empty may only have a busy leader, unless the leader has set the limit.
+    const bool needs_copies =
+        plan_.requeues.needs_copies() && !plan_.is_unchecked && reader_->may_read();
+    if (!needs_copies && (plan_.on_alarm == alarm_rule::ignore || reader_->seems_empty()))
+        co_return;
+    std::optional<advice> obstacle = co_await probe();
+    if (!obstacle || (!has_alarm_ && !needs_copies)) // publishing a copy will report the error
+        co_return;
+    const bool must_publish = has_alarm_ && plan_.on_alarm == alarm_rule::refuse;
+    if (needs_copies || must_publish ||
+        (plan_.on_alarm == alarm_rule::requeue_if_unchecked && !plan_.is_unchecked)) {
+        obstacle->problem += fmt::format(", so no task was read from '{}'", plan_.queue);
+        if (!must_publish)
+            obstacle->remedy += fmt::format(
+                "{}--unchecked requeues the tasks instead of copying them, which can {}",
+                obstacle->remedy.empty() ? "" : "; ",
+                needs_copies ? "drop them if the queue has a delivery limit" : "count as a crash");
+        throw advice_error(*obstacle);
+    }
+    if (plan_.keeping.prefers_copies)
+        log_.warning(obstacle->problem + "; the remaining tasks are requeued instead of copied");
+    returner_->requeue_only();
 }
 
 // --- alarms and signals
@@ -98,38 +118,40 @@ void queue_pass::on_blocked(bool is_blocked, std::string_view reason) {
         log_.warning_once("if this run ends before the alarm does, some tasks may be duplicated");
 }
 
+/// Returns why no copy could be published.
+///
 /// Detects a memory or disk alarm by publishing a probe, because the broker sends
 /// connection.blocked only to a connection that publishes. The probe is unroutable, because the
 /// broker stores a blocked message when the alarm ends, even if the connection has closed. The
 /// probe needs a body: the broker blocks after the content header, so an empty message is still
 /// routed, and its basic.return can overtake connection.blocked.
-asio::awaitable<bool> queue_pass::has_alarm() {
-    if (plan_.on_alarm == alarm_rule::ignore || reader_->seems_empty())
-        co_return false;
+asio::awaitable<std::optional<advice>> queue_pass::probe() {
+    const advice_context context = make_advice_context(log_.tool(), copies_.broker(), plan_.queue);
     try {
         co_await copies_.ready();
-    } catch (const error&) {
-        co_return false; // publishing the first copy will report the error
+    } catch (const error& fault) {
+        co_return advise(fault, context);
     }
-    const auto is_returned = std::make_shared<bool>(false);
-    is_probing_ = true;
-    copies_.publish("", {}, "?", [this, is_returned](const publish_outcome& outcome) {
-        *is_returned = outcome.what() == publish_outcome::kind::returned;
-        is_probing_ = false;
+    const auto result = std::make_shared<std::optional<publish_outcome>>();
+    copies_.publish("", {}, "?", [this, result](const publish_outcome& outcome) {
+        result->emplace(outcome);
         probe_changed_.now();
     });
-    while (is_probing_ && !copies_.is_blocked()) // until the confirm timeout at most
+    while (!*result && !copies_.is_blocked()) // until the confirm timeout at most
         co_await probe_changed_.wait();
-    const bool is_blocked = copies_.is_blocked();
+    std::optional<advice> obstacle;
+    has_alarm_ = copies_.is_blocked();
+    if (has_alarm_)
+        obstacle = {fmt::format("the broker has a memory or disk alarm ({})", alarm_reason_),
+                    "try again when the alarm has ended", exit_code::temporary};
+    else if (const publish_outcome& outcome = **result;
+             outcome.what() != publish_outcome::kind::returned && !outcome.confirmed())
+        obstacle = advise(outcome.code(), outcome.text(), context);
     // If tasks leave the queue through another channel, this connection is closed, so that the
     // user's connection limit leaves room for that channel's connection.
-    if (is_blocked || !*is_returned || plan_.outlet != &copies_)
+    if (obstacle || plan_.outlet != &copies_)
         co_await copies_.disconnect();
-    co_return is_blocked;
-}
-
-std::string queue_pass::alarm() const {
-    return fmt::format("the broker has a memory or disk alarm ({})", alarm_reason_);
+    co_return obstacle;
 }
 
 /// Stops the pass at the first signal. A second signal kills the process, and the broker then
@@ -268,9 +290,10 @@ asio::awaitable<void> queue_pass::close() {
     co_await copies_.drain();
     co_await copies_.disconnect();
     returner_->keep_all();
-    const bool are_back = co_await reader_->close(plan_.keeping.may_have_workers);
+    const bool are_back =
+        co_await reader_->close(plan_.keeping.may_have_workers && !returner_->takes_risk());
     if (!are_back)
-        returner_->warn_of_hidden_tasks();
+        returner_->on_missing_tasks();
     signals_.stop();
     log_.line().erase();
 }

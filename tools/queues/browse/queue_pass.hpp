@@ -18,25 +18,27 @@
 
 namespace taskwire::tools::browse {
 
-/// What a pass does if it starts during a memory or disk alarm, which blocks copies.
+/// What a pass does if it starts during a memory or disk alarm, which blocks copies. Apart from
+/// this, it always refuses if requeue_rule::needs_copies(), unless it `is_unchecked`.
 enum class alarm_rule {
-    ignore, // do not check for an alarm
-    refuse,
-    requeue_if_free, // refuse if a requeue counts towards a delivery limit, else requeue
+    ignore, // check for an alarm only for that refusal
     requeue,
+    requeue_if_unchecked, // a requeue loses nothing, but does other harm
+    refuse,               // the command cannot work without publishing
 };
 
 /// The options and callbacks of a queue_pass. Of the callbacks, only `visit` is required.
 struct pass_plan {
     std::string queue;
     keeping_rules keeping = {};
+    requeue_rule requeues = {};
     alarm_rule on_alarm = alarm_rule::refuse;
+    bool is_unchecked = false;               // --unchecked
     std::optional<std::uint64_t> limit = {}; // the maximum number of tasks to read
     /// The borrowed channel for tasks that leave the queue. Null means queue_pass::copies().
     control_channel* outlet = nullptr;
     /// Whether to read on while new tasks may have overtaken those that were there at the start.
     bool is_search = false;
-    bool is_classic = false; // the queue's type decides the priority of a task without one
 
     /// Called after the tasks are counted and before any is read. Returning false ends the pass.
     std::function<asio::awaitable<bool>()> approve = {};
@@ -50,7 +52,7 @@ struct pass_plan {
     std::function<asio::awaitable<void>()> conclude = {};
 };
 
-enum class pass_end { read, no_such_queue, not_approved, alarm };
+enum class pass_end { read, no_such_queue, not_approved };
 
 /// Reads once through the tasks that are in a queue when the pass starts. The commands `failed`,
 /// `peek` and `move` are built on this class. A signal stops the reading, and a lost connection
@@ -62,22 +64,25 @@ class queue_pass {
     queue_pass(connection_pool& pool, reporter& log);
 
     /// Makes the pass. However the pass ends, the tasks that were not acknowledged are back in the
-    /// queue. *Errors*: throws taskwire::error, or the advice_error of a function of the plan.
+    /// queue. *Errors*: throws taskwire::error, the advice_error of a function of the plan, or one
+    /// that refuses to read because no copy could be published.
     asio::awaitable<pass_end> run(client main_client, pass_plan plan);
 
     // The members below are for the plan's callbacks, and for reading the results after run().
 
     void keep(read_task task) { returner_->add(std::move(task)); }
+    /// Like keep(), but copies the task only if a requeue could lose it.
+    void requeue(read_task task) { returner_->requeue(std::move(task)); }
     /// Stops the reading, unless the remaining tasks must be read and put back to keep the queue's
     /// order.
     void skip_rest() { skips_rest_ = true; }
     queue_reader& reader() { return *reader_; }
     /// How many tasks were put back as copies at the end of the queue.
     std::uint64_t replaced_count() const { return returner_ ? returner_->replaced_count() : 0; }
-    bool may_have_duplicated() const { return returner_ && returner_->may_have_duplicated(); }
-    /// Describes the broker's alarm. Call this if run() has returned pass_end::alarm.
-    std::string alarm() const;
+    /// The problem to report if tasks that were to stay may have been dropped or duplicated.
+    std::optional<advice> harm() const { return returner_ ? returner_->harm() : std::nullopt; }
     control_channel& copies() { return copies_; }
+    control_channel& outlet() const { return *plan_.outlet; }
     const run_marks& marks() const { return marks_; }
     bool skips_rest() const { return skips_rest_; }
     /// True if the queue had another consumer at the start, or another pass has copied our copies.
@@ -99,7 +104,8 @@ class queue_pass {
 
   private:
     asio::awaitable<pass_end> prepare(int default_priority);
-    asio::awaitable<bool> has_alarm();
+    asio::awaitable<void> check_copying();
+    asio::awaitable<std::optional<advice>> probe();
     asio::awaitable<void> read_all();
     asio::awaitable<void> read_round();
     asio::awaitable<void> visit(read_task task);
@@ -123,7 +129,7 @@ class queue_pass {
     std::unique_ptr<returner> returner_;
     end_signals signals_;
     int signal_ = 0;
-    bool is_probing_ = false;
+    bool has_alarm_ = false; // at the start
     bool is_started_ = false;
     bool skips_rest_ = false;
     bool is_chased_ = false;

@@ -50,6 +50,13 @@ asio::awaitable<bool> await_counts(client on, std::string queue,
     co_return condition(counts);
 }
 
+/// Messages with the same fingerprint are interchangeable, also in the risk of a requeue.
+std::size_t fingerprint_of(const delivery& message) {
+    const std::hash<std::string_view> hash;
+    return (hash(message.body()) * 31 + hash(message.properties().message_id.value_or(""))) * 31 +
+           message.delivery_count();
+}
+
 } // namespace
 
 queue_reader::queue_reader(client on, std::string queue)
@@ -76,13 +83,15 @@ asio::awaitable<std::optional<read_task>> queue_reader::next() {
     int silence_count = 0;
     has_stopped_ = has_stopped_ || read() >= limit_;
     while (!has_stopped_ && !has_read_all()) {
+        if (early_)
+            co_return take_early();
         if (is_full())
             co_return std::nullopt;
         if (pages_.empty() || pages_.back().at == stage::over) {
             const bool is_exhausted = co_await are_only_repeats_left();
             if (is_exhausted)
                 break;
-            co_await begin_page();
+            co_await begin_page(page_size());
         } else if (pages_.back().taken >= pages_.back().size) {
             end_page(); // it gets no more
         }
@@ -124,8 +133,6 @@ bool queue_reader::is_full() const {
         pages_.back().at != stage::over) {
         return false;
     }
-    if (is_looking_ahead_)
-        return held_ >= held_count_max;
     const auto open =
         std::ranges::count_if(pages_, [](const page& each) { return each.held > each.pinned; });
     return open > 1 || (open > 0 && (is_in_parts_ || held_ > held_count_max / 2));
@@ -156,6 +163,8 @@ asio::awaitable<bool> queue_reader::are_only_repeats_left() {
 /// What is on its way when the consumer ends is lost to us, and counts as a failed delivery. So the
 /// page is read to its end first.
 asio::awaitable<std::optional<read_task>> queue_reader::surplus() {
+    if (early_)
+        co_return take_early();
     for (int i = 0; i < silence_count_max && !pages_.empty(); ++i) {
         const page& last = pages_.back();
         if (last.at != stage::consuming || last.taken >= last.size)
@@ -204,14 +213,14 @@ std::size_t queue_reader::page_size() const {
 
 /// A connection has a limited number of channels, so those of settled pages are closed. That
 /// happens one page after their acknowledgements were sent: see send_acks().
-asio::awaitable<void> queue_reader::begin_page() {
+asio::awaitable<void> queue_reader::begin_page(std::size_t size) {
     for (page& each : pages_) {
         if (each.from && each.held == 0 && each.done.empty())
             co_await close_page(each);
         send_acks(each);
     }
     page next;
-    next.size = page_size();
+    next.size = size;
     consumer_options options;
     options.prefetch_count = static_cast<std::uint16_t>(next.size);
     options.on_close = on_close::plain; // see send_acks()
@@ -260,15 +269,62 @@ asio::awaitable<std::optional<read_task>> queue_reader::take(std::chrono::millis
     }
     if (!got)
         co_return std::nullopt;
-    ++taken_;
-    bytes_taken_ += got->size();
     ++held_;
     ++pages_[number].taken;
     ++pages_[number].held;
     read_task result;
     result.where = {number, got->id()};
+    if (returned_ && fingerprint_of(*got) == returned_->fingerprint) {
+        pages_[returned_->page].kept.push_back(result.where);
+        returned_.reset();
+        co_return std::nullopt;
+    }
+    ++taken_;
+    bytes_taken_ += got->size();
     result.message = std::move(*got);
     co_return result;
+}
+
+std::optional<read_task> queue_reader::take_early() {
+    ++taken_;
+    return std::exchange(early_, std::nullopt);
+}
+
+/// The queue applies the return before it adds our next consumer, so the count after that shows the
+/// outcome; waiting for the count would give new messages time to pass for ours. A returned message
+/// precedes all others, except those that were returned earlier.
+asio::awaitable<bool> queue_reader::try_requeue(read_task& task) {
+    const std::optional<std::uint32_t> before = co_await count_now();
+    const consumer source = pages_[task.where.page].from;
+    source.nack(task.where.id, true, asio::detached);
+    task.where.is_gone = true;
+    --pages_[task.where.page].held;
+    --held_;
+    const spec::basic::qos round_trip{};
+    co_await source.request(round_trip);
+    co_await begin_page(1);
+    std::optional<read_task> head = co_await surplus();
+    if (!head)
+        co_return false;
+    --taken_;
+    co_await surplus(); // ends the page
+    const std::optional<std::uint32_t> after = co_await count_now();
+    const bool is_same = fingerprint_of(head->message) == fingerprint_of(task.message);
+    const bool is_back =
+        before && after >= before && (is_same || (*before > 0 && head->message.redelivered()));
+    if (is_back && is_same) {
+        pages_[task.where.page].kept.push_back(head->where);
+        co_return true;
+    }
+    if (is_back)
+        returned_ = returned_task{task.where.page, fingerprint_of(task.message)};
+    early_ = std::move(head);
+    co_return is_back;
+}
+
+void queue_reader::keep(const read_place& place) {
+    if (!place.is_gone)
+        pages_[place.page].kept.push_back(place);
 }
 
 /// Asks twice: a message that was on its way to our channel when the broker counted the first time
@@ -284,6 +340,8 @@ asio::awaitable<bool> queue_reader::is_queue_empty() {
 }
 
 void queue_reader::acknowledge(const read_place& which, std::function<void(settle_result)> done) {
+    if (which.is_gone)
+        return done(settle_result::sent);
     page& of = pages_[which.page];
     auto on_sent = [this, number = which.page, done = std::move(done)](settle_result result) {
         if (result == settle_result::sent)
@@ -323,14 +381,19 @@ asio::awaitable<bool> queue_reader::close(bool may_have_workers) {
     bool must_wait = true;
     for (page& each : pages_) {
         for (std::size_t i = 0; i < each.kept.size(); ++i) {
-            each.from.nack(each.kept[i], true, asio::detached);
+            page& holder = pages_[each.kept[i].page];
+            holder.from.nack(each.kept[i].id, true, asio::detached);
+            --holder.held;
             ++expected;
             const bool is_checked = !may_have_workers || i >= return_group_size;
+            const bool is_last = i + 1 == each.kept.size();
+            // Requeues on two channels can overtake each other.
+            const bool changes_channel = !is_last && each.kept[i + 1].page != each.kept[i].page;
             if (must_wait &&
-                ((i + 1) % return_group_size == 0 || (is_checked && i + 1 == each.kept.size())))
+                ((i + 1) % return_group_size == 0 || changes_channel || (is_checked && is_last)))
                 must_wait = co_await await_ready(expected);
         }
-        each.held -= std::exchange(each.kept, {}).size();
+        each.kept.clear();
         send_acks(each);
     }
     for (page& each : pages_)

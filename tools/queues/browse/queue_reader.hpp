@@ -20,6 +20,7 @@ namespace taskwire::tools::browse {
 struct read_place {
     std::size_t page = 0;
     delivery_id id = {};
+    bool is_gone = false; // see queue_reader::try_requeue()
 };
 
 struct read_task {
@@ -66,13 +67,12 @@ class queue_reader {
     bool is_full() const;
     /// From now on it holds as many as there are; after read_all_in_parts(), it stops instead.
     void hold_all() { (is_in_parts_ ? has_stopped_ : must_hold_all_) = true; }
-    /// While this is on, the reader holds up to held_count_max messages, whatever their size.
-    void look_ahead(bool is_on) { is_looking_ahead_ = is_on; }
     /// Lifts the limit, and holds at most half of the messages, so that the queue never looks
     /// empty.
     void read_all_in_parts();
     /// Reads no more than so many in all.
     void limit(std::uint64_t count_max) { limit_ = std::min(limit_, count_max); }
+    bool may_read() const { return limit_ > 0; }
     /// How many it will read if nobody else takes any; 0 if that is unknown.
     std::uint64_t expected_count() const;
     /// After this next() returns nothing.
@@ -97,7 +97,11 @@ class queue_reader {
     /// The broker learns of it before the next page is read, or by close(). `done` gets `sent` only
     /// when the broker is known to have the acknowledgement.
     void acknowledge(const read_place& which, std::function<void(settle_result)> done);
-    void keep(const read_place& which) { pages_[which.page].kept.push_back(which.id); }
+    void keep(const read_place& place);
+    /// Requeues a message now, which makes its place `is_gone`, and returns true if it is back in
+    /// the queue. Otherwise the caller's bytes may be all that is left of it. Call it only once,
+    /// while no page is being read.
+    asio::awaitable<bool> try_requeue(read_task& task);
 
     /// The messages that are ready now; nothing if the broker does not tell.
     asio::awaitable<std::optional<std::uint32_t>> count_now();
@@ -119,6 +123,10 @@ class queue_reader {
         delivery_id which;
         std::function<void(settle_result)> done;
     };
+    struct returned_task {
+        std::size_t page;
+        std::size_t fingerprint;
+    };
     struct page {
         consumer from = {};   // null when its channel is closed
         std::size_t size = 0; // its prefetch
@@ -127,7 +135,7 @@ class queue_reader {
         std::size_t pinned = 0; // of those held
         bool has_repeats = false;
         stage at = stage::consuming;
-        std::vector<delivery_id> kept = {};
+        std::vector<read_place> kept = {}; // in the order of their return; see try_requeue()
         std::vector<settlement> done = {}; // their acknowledgements are not sent yet
         /// The callbacks of acknowledgements that are sent, but may not have arrived.
         std::vector<std::function<void(settle_result)>> unconfirmed = {};
@@ -135,7 +143,8 @@ class queue_reader {
 
     std::size_t page_size() const;
     asio::awaitable<bool> are_only_repeats_left();
-    asio::awaitable<void> begin_page();
+    asio::awaitable<void> begin_page(std::size_t size);
+    std::optional<read_task> take_early();
     static asio::awaitable<void> close_page(page& which);
     void end_page();
     static void send_acks(page& of);
@@ -147,6 +156,8 @@ class queue_reader {
     std::string queue_;
     std::optional<std::uint32_t> count_;
     std::vector<page> pages_;
+    std::optional<read_task> early_;        // the next message, if try_requeue() has read it
+    std::optional<returned_task> returned_; // by try_requeue(); it is kept if it comes again
     std::uint64_t limit_ = no_limit;
     std::uint64_t taken_ = 0;
     std::uint64_t bytes_taken_ = 0;
@@ -159,7 +170,6 @@ class queue_reader {
     std::uint64_t held_elsewhere_ = 0;
     bool is_in_parts_ = false;
     bool must_hold_all_ = false;
-    bool is_looking_ahead_ = false;
     bool has_company_ = false;
     bool may_ask_ = true; // for the number of messages
     bool has_stopped_ = false;

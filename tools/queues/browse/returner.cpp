@@ -27,10 +27,14 @@ int priority_of(const delivery& task) {
     return priority ? int{*priority} : -1;
 }
 
+std::pair<std::size_t, std::uint64_t> position_of(const read_task& task) {
+    return {task.where.page, task.where.id.delivery_tag};
+}
+
 } // namespace
 
 returner::returner(client on, queue_reader& from, control_channel& copies, const run_marks& marks,
-                   reporter& say, std::string queue, keeping_rules rules)
+                   reporter& say, std::string queue, keeping_rules rules, requeue_rule requeues)
     : client_(std::move(on)),
       reader_(from),
       copies_(copies),
@@ -38,19 +42,46 @@ returner::returner(client on, queue_reader& from, control_channel& copies, const
       say_(say),
       queue_(std::move(queue)),
       rules_(std::move(rules)),
-      can_replace_(rules_.copy != nullptr) {}
+      requeues_(requeues) {}
 
 asio::awaitable<void> returner::prepare() {
-    const broker_facts facts = co_await broker_facts_of(client_);
-    is_counted_ = !facts.has_free_requeue;
+    facts_ = co_await broker_facts_of(client_);
     is_long_ = reader_.count().value_or(0) > queue_reader::held_count_max;
+    if (reader_.has_company()) // another consumer would take the task of a trial
+        requeues_.on_trial(false);
 }
 
 void returner::add(read_task task) {
-    if (can_replace_ && (rules_.needs_copy == nullptr || rules_.needs_copy(task.message)))
+    if (can_replace_ && rules_.prefers_copies &&
+        (rules_.needs_copy == nullptr || rules_.needs_copy(task.message)))
         tasks_.push_back(std::move(task));
     else
-        reader_.keep(task.where);
+        requeue(std::move(task));
+}
+
+void returner::requeue(read_task task) {
+    const requeue_risk risk = requeues_.risk_of(task.message);
+    if (!can_replace_ || (risk == requeue_risk::none && undecided_.empty()))
+        keep(task);
+    else
+        (risk == requeue_risk::high ? tasks_ : undecided_).push_back(std::move(task));
+}
+
+/// Requeues the first ordinary dead letter. If it does not return, it is published again from
+/// memory, and the others are copied.
+asio::awaitable<void> returner::run_trial() {
+    const bool has_returned = co_await reader_.try_requeue(undecided_.front());
+    requeues_.on_trial(has_returned);
+    if (has_returned) {
+        undecided_.erase(undecided_.begin());
+        co_return keep(undecided_);
+    }
+    say_.warning(fmt::format("'{}' did not return a requeued dead letter, so it is published "
+                             "again, and the others are copied; if the cause is no delivery-limit "
+                             "of 0 but a delayed-retry-type, that one will be there twice",
+                             queue_));
+    for (read_task& each : std::exchange(undecided_, {}))
+        requeue(std::move(each));
 }
 
 /// If one copy has overtaken the unread tasks, the others of its priority will. How many retried
@@ -83,28 +114,43 @@ asio::awaitable<void> returner::make_room() {
 /// yet, and some of those were added late.
 asio::awaitable<void> returner::finish() {
     co_await copies_.drain();
-    std::ranges::sort(tasks_, {}, [](const read_task& each) {
-        return std::pair{each.where.page, each.where.id.delivery_tag};
-    });
+    std::ranges::sort(tasks_, {}, position_of);
+    if (!rules_.prefers_copies)
+        for (read_task& each : std::exchange(repeats_, {}))
+            requeue(std::move(each));
     tasks_.insert(tasks_.begin(), std::make_move_iterator(repeats_.begin()),
                   std::make_move_iterator(repeats_.end()));
     repeats_.clear();
     co_await replace_all();
+    std::optional<read_task> unread = co_await reader_.surplus(); // a trial may have taken one
+    if (unread) {
+        requeue(std::move(*unread));
+        co_await replace_all();
+    }
 }
 
 void returner::keep_all() {
     keep(repeats_);
+    keep(undecided_);
     keep(tasks_);
 }
 
-void returner::keep(std::vector<read_task>& tasks) {
-    for (const read_task& each : tasks)
-        reader_.keep(each.where);
-    tasks.clear();
+void returner::keep(const read_task& task) {
+    takes_risk_ |= requeues_.risk_of(task.message) != requeue_risk::none;
+    may_have_lost_ |= task.where.is_gone;
+    reader_.keep(task.where);
 }
 
-void returner::warn_of_hidden_tasks() {
-    if (!is_counted_ && !reader_.has_company() && !rules_.may_have_workers) {
+void returner::keep(std::vector<read_task>& tasks) {
+    for (const read_task& each : std::exchange(tasks, {}))
+        keep(each);
+}
+
+void returner::on_missing_tasks() {
+    if (reader_.has_company())
+        return;
+    may_have_lost_ |= takes_risk_;
+    if (!takes_risk_ && !requeues_.is_counted() && !rules_.may_have_workers) {
         say_.warning(
             fmt::format("the tasks that were requeued in '{}' are not visible yet; a policy "
                         "with delayed-retry-type hides them until its delay has passed",
@@ -112,21 +158,44 @@ void returner::warn_of_hidden_tasks() {
     }
 }
 
-/// All or none, or the order would change. A task that a killed reader held has a failed delivery
-/// against it, which only a copy clears.
+std::optional<advice> returner::harm() const {
+    if (may_have_lost_)
+        return advice{fmt::format("tasks in '{}' were requeued instead of copied, and have not "
+                                  "returned; its delivery limit may have dropped them",
+                                  queue_),
+                      "look for them behind its dead-letter exchange, and raise its "
+                      "delivery-limit before you read it again",
+                      exit_code::temporary};
+    if (may_have_duplicated_)
+        return advice{fmt::format("copying the tasks in '{}' was interrupted", queue_),
+                      "no task is lost, but some may be there twice, or in another order",
+                      exit_code::temporary};
+    return std::nullopt;
+}
+
+/// All or none, or the order would change.
 bool returner::is_requeueing_better() const {
     const auto is_altered = [this](const read_task& each) {
         return rules_.prefers_requeue != nullptr &&
                rules_.prefers_requeue(each.message, copies_.login());
     };
-    const auto was_lost = [](const read_task& each) { return has_failed_deliveries(each.message); };
-    return !is_counted_ && !is_long_ && !has_replaced_ && std::ranges::any_of(tasks_, is_altered) &&
-           std::ranges::none_of(tasks_, was_lost);
+    const auto needs_copy = [this](const read_task& each) {
+        return requeues_.risk_of(each.message) == requeue_risk::high;
+    };
+    return !requeues_.is_counted() && !is_long_ && !has_replaced_ &&
+           std::ranges::any_of(tasks_, is_altered) && std::ranges::none_of(tasks_, needs_copy);
 }
 
 asio::awaitable<void> returner::replace_all() {
-    if (is_requeueing_better())
-        can_replace_ = false;
+    if (is_requeueing_better()) {
+        rules_.prefers_copies = false;
+        for (read_task& each : std::exchange(tasks_, {}))
+            requeue(std::move(each));
+    }
+    if (!undecided_.empty()) {
+        co_await run_trial();
+        std::ranges::sort(tasks_, {}, position_of);
+    }
     while (can_replace_ && !tasks_.empty()) {
         const std::size_t size =
             needs_small_groups() ? std::min(group_size, tasks_.size()) : tasks_.size();
@@ -180,6 +249,7 @@ asio::awaitable<bool> returner::copy(const std::vector<read_task>& group, std::s
     for (auto i = static_cast<std::size_t>(first); i < end && problem.empty(); ++i) {
         const delivery& task = group[i].message;
         message_copy copy = rules_.copy(task, copies_.login());
+        keep_deaths(copy.headers(), task, facts_);
         marks_.mark_kept(copy.headers());
         const auto on_outcome = [this, &problem, i](const publish_outcome& outcome) {
             is_copied_[i] = outcome.confirmed();
@@ -197,7 +267,9 @@ asio::awaitable<bool> returner::copy(const std::vector<read_task>& group, std::s
     }
     co_await copies_.drain();
     const bool is_limited =
-        is_counted_ || std::ranges::any_of(group, has_exceeded_delivery_limit, &read_task::message);
+        requeues_.is_counted() || std::ranges::any_of(group, [this](const read_task& each) {
+            return requeues_.risk_of(each.message) != requeue_risk::none;
+        });
     if (!problem.empty() && (is_limited || (was_copy_nacked_ && rules_.may_have_workers))) {
         say_.warning_once(fmt::format(
             "'{}' does not accept copies of its tasks: {}; requeueing them instead, "
@@ -250,7 +322,8 @@ asio::awaitable<void> returner::remove_copies() {
 }
 
 void returner::report_copy(const delivery& original) {
-    if (rules_.copy != copy_to_keep || !is_foreign_dead_letter(original))
+    if (facts_.ignores_published_deaths || rules_.copy != copy_to_keep ||
+        !is_foreign_dead_letter(original))
         return;
     say_.warning_once(fmt::format(
         "dead letters in '{}' were replaced with copies, which have no x-death; their origin "
@@ -268,7 +341,7 @@ void returner::settle(const std::vector<read_task>& group) {
                 may_have_duplicated_ |= result != settle_result::sent;
             });
         } else {
-            reader_.keep(group[i].where);
+            keep(group[i]);
         }
     }
 }

@@ -1,8 +1,10 @@
 #pragma once
 
 #include <common/console/reporter.hpp>
+#include <queues/broker/advice.hpp>
 #include <queues/browse/copies.hpp>
 #include <queues/browse/queue_reader.hpp>
+#include <queues/browse/requeue_rule.hpp>
 #include <queues/browse/run_marks.hpp>
 
 #include <taskwire/client.hpp>
@@ -16,28 +18,27 @@
 
 namespace taskwire::tools::browse {
 
-/// The part that gives tasks back to their queue. Reading loses no task, whatever the queue's
-/// policies say. Up to RabbitMQ 4.2 a requeue is a failed delivery, and the queue drops the task at
-/// a limit that no client can query; from 4.3 on a policy can hide a requeued task for a while. So
-/// a copy takes the task's place, at the end of the queue, and the original goes once the copy is
-/// confirmed. The order stays if every task goes that way. Tasks are requeued if the queue takes no
-/// copies, and where that is free and a copy would alter them.
+/// The part that gives tasks back to their queue, by a requeue or by a copy. The keeping_rules say
+/// which is preferred, and the requeue_rule overrides that where a requeue could lose a task. A
+/// copy takes the task's place, at the end of the queue, and the original goes once the copy is
+/// confirmed. The order stays if every task goes that way. Tasks are also requeued if the queue
+/// takes no copies.
 /// *Lifetimes*: the reader, the copies, the marks and the reporter are borrowed.
 /// *Thread safety*: none; everything on the strand.
 class returner {
   public:
     returner(client on, queue_reader& from, control_channel& copies, const run_marks& marks,
-             reporter& say, std::string queue, keeping_rules rules);
+             reporter& say, std::string queue, keeping_rules rules, requeue_rule requeues);
 
     /// Call it when the reader is open.
     asio::awaitable<void> prepare();
-    /// True if the broker counts a requeue as a failed delivery.
-    bool is_requeue_counted() const { return is_counted_; }
     /// From now on it publishes no copies.
     void requeue_only() { can_replace_ = false; }
 
     /// For a task that this run reads for the first time.
     void add(read_task task);
+    /// Like add(), but copies the task only if a requeue could lose it.
+    void requeue(read_task task);
     /// For one that it has published itself. It is held until finish(): another copy would
     /// overtake the same tasks again.
     void add_repeat(read_task task);
@@ -45,23 +46,27 @@ class returner {
     asio::awaitable<void> make_room();
     /// True if the unread tasks have to be added too, to keep the queue's order.
     bool needs_the_rest() const {
-        return (can_replace_ && rules_.needs_copy == nullptr) || !is_long_;
+        return (can_replace_ && rules_.prefers_copies && rules_.needs_copy == nullptr) || !is_long_;
     }
     /// Call it when the reader has no surplus. What could not be replaced is kept in the reader.
     asio::awaitable<void> finish();
     /// Gives back the tasks themselves: for an end by a failure.
     void keep_all();
+    /// True if a task is requeued against the requeue_rule, because it could not be copied.
+    bool takes_risk() const { return takes_risk_; }
     /// Call it if requeued tasks have not become ready.
-    void warn_of_hidden_tasks();
+    void on_missing_tasks();
     std::uint64_t replaced_count() const { return replaced_count_; }
     /// The copies that the pass has not read again, by priority; -1 means none.
     const std::map<int, std::uint64_t>& queued_copies() const { return queued_copies_; }
     bool was_copy_nacked() const { return was_copy_nacked_; }
-    /// True if the queue may have both a task and its copy.
-    bool may_have_duplicated() const { return may_have_duplicated_; }
+    /// The problem to report if tasks may have been dropped or duplicated.
+    std::optional<advice> harm() const;
 
   private:
+    void keep(const read_task& task);
     void keep(std::vector<read_task>& tasks);
+    asio::awaitable<void> run_trial();
     bool is_requeueing_better() const;
     /// They limit the harm of a length limit, but only where the queue's length reveals one.
     bool needs_small_groups() const { return !reader_.has_read_all() && !rules_.may_have_workers; }
@@ -80,17 +85,21 @@ class returner {
     reporter& say_;
     std::string queue_;
     keeping_rules rules_;
-    std::vector<read_task> tasks_;
+    requeue_rule requeues_;
+    broker_facts facts_;
+    std::vector<read_task> tasks_;     // to be copied
+    std::vector<read_task> undecided_; // the task for the trial, and those to be requeued after it
     std::vector<read_task> repeats_;
     std::map<int, std::uint64_t> queued_copies_; // of this run that it has not read, by priority
-    bool is_counted_ = true;                     // a return, as a failed delivery
     bool is_long_ = false;                       // the queue: not all of it can be held
-    bool can_replace_;                           // as far as we know
+    bool can_replace_ = true;                    // as far as we know
     std::vector<bool> is_copied_;                // of a group, each task in turn
     std::uint64_t replaced_count_ = 0;
     bool has_replaced_ = false;
     bool was_copy_nacked_ = false;
     bool may_have_duplicated_ = false;
+    bool takes_risk_ = false;
+    bool may_have_lost_ = false;
 };
 
 } // namespace taskwire::tools::browse

@@ -24,11 +24,4 @@ inline advice advise_on_lost_acks(const std::string& queue, const std::string& d
             exit_code::temporary};
 }
 
-/// The advice if queue_pass::may_have_duplicated().
-inline advice advise_on_broken_copying(const std::string& queue) {
-    return {"copying the tasks in '" + queue + "' was interrupted",
-            "no task is lost, but some may be there twice, or in another order",
-            exit_code::temporary};
-}
-
 } // namespace taskwire::tools

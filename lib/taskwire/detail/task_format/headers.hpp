@@ -53,6 +53,8 @@ inline constexpr std::string_view first_failed_at_header = "task-first-failed-at
 inline constexpr std::string_view queue_header = "task-queue";
 inline constexpr std::string_view history_header = "task-history";
 inline constexpr std::string_view stderr_header = "task-stderr";
+/// True in the failed queue if the task's `reply_to` gets the failure as its reply.
+inline constexpr std::string_view replied_header = "task-replied";
 
 // Set on other copies of a task.
 

@@ -29,7 +29,7 @@ bool is_dropped_from_copies(std::string_view name) {
 void forget_attempts(table& headers) {
     for (const std::string_view old :
          {attempt_header, crashes_header, redelivered_header, stderr_header, queue_header,
-          source_queues_header, not_before_header}) {
+          source_queues_header, not_before_header, replied_header}) {
         headers.erase(old);
     }
 }

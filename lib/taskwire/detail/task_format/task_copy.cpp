@@ -88,7 +88,7 @@ task_copy::task_copy(const spec::basic::properties& original, const failure_note
     table& headers = copy_.headers();
     for (const std::string_view replaced :
          {attempt_header, error_header, exit_header, host_header, queue_header, stderr_header,
-          failed_at_header, crashes_header, redelivered_header}) {
+          failed_at_header, crashes_header, redelivered_header, replied_header}) {
         headers.erase(replaced);
     }
     headers.append(attempt_header, to_signed(note.attempt));
@@ -107,6 +107,8 @@ task_copy::task_copy(const spec::basic::properties& original, const failure_note
         headers.append(redelivered_header, true);
     if (!note.retry_in && !note.stderr_tail.empty())
         headers.append(stderr_header, note.stderr_tail);
+    if (!note.retry_in && note.is_replied)
+        headers.append(replied_header, true);
 }
 
 void task_copy::add_history(const failure_note& note) {
@@ -165,7 +167,7 @@ bool task_copy::shrink() {
         headers.erase(error_header);
         return true;
     case 3:
-        headers.erase(exit_header).erase(queue_header);
+        headers.erase(exit_header).erase(queue_header).erase(replied_header);
         return true;
     case 4:
         if (is_for_failed_queue_)

@@ -46,6 +46,7 @@ struct failure_note {
     std::optional<std::chrono::milliseconds> retry_in = {};
     std::uint64_t crashes = 0; // see crash_marks
     bool is_redelivered = false;
+    bool is_replied = false; // a final failure is sent to the task's `reply_to`
 };
 
 /// The state of a task that is handed back to its queue, for the headers of its copy.
@@ -64,7 +65,7 @@ struct requeue_note {
 /// | expiration | dropped | the time until the next attempt | reduced by the command's run time |
 /// | headers of an earlier failure | replaced, except for the first time | the same | kept |
 /// | `task-history`, one line per failure | the last ten | the same | kept |
-/// | end of stderr | set | dropped | dropped |
+/// | end of stderr, `task-replied` | set | dropped | dropped |
 /// | `task-crashes` | dropped, so that a retried task runs | set | set |
 /// | `task-redelivered` | dropped | set if an earlier run may still be in progress | set |
 /// | first exchange and routing key | kept, or set | the same | the same |

@@ -148,15 +148,22 @@ class InQueues(CancelCase):
         self.assertEqual(re.findall(r"not cancelled: (\S+) in", err), ["a.1", "a.2.10"])
         self.assert_cancelled("b.1")
 
-    def test_retry_all_counts_the_cancelled_tasks_and_the_manual_leaves_them(self):
+    def test_retry_all_skips_the_cancelled_tasks_unless_they_are_selected(self):
         self.put("a", "b", "c")
         self.cancel("a")
         self.work("--exit-when-empty", "--retry", "none", self.queue, "false", expect=1)
-        others = "".join(f"{name}\n" for name, error in self.failures() if error != "cancelled")
-        self.assertEqual(self.taskwire("failed", self.queue, "retry", "--id-file", "-", input=others)[1], "2 retried\n")
+        self.assertRegex(self.taskwire("failed", self.queue, "retry", "all")[1],
+                         r"skipped 1 task that had been cancelled; --error \^cancelled .*\n2 retried\n$")
         self.work("--exit-when-empty", "--retry", "none", self.queue, "false", expect=1)
-        self.assertEqual(self.taskwire("failed", self.queue, "retry", "all")[1],
+        self.assertEqual(self.taskwire("failed", self.queue, "retry", "all", "--error", ".")[1],
                          "3 retried, 1 of which had been cancelled\n")
+
+    def test_it_stops_at_a_failed_queue_that_would_drop_tasks(self):
+        self.channel.queue_declare(self.failed, durable=True, arguments={"x-max-length": 1})
+        self.given(b"task", b"task")
+        self.assertIn("limit of 1", self.taskwire("cancel", "-y", "--match", "task", self.queue, expect=75)[1])
+        self.until_count(1)
+        self.assertEqual(self.count(self.failed), 1)
 
     def test_a_queue_of_another_application_stays_foreign(self):
         self.channel.queue_declare(self.queue, durable=True, arguments={"x-queue-type": "classic"})

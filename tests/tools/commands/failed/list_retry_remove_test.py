@@ -5,6 +5,7 @@ import datetime
 import json
 import os
 import pty
+import re
 import select
 import signal
 import subprocess
@@ -40,6 +41,11 @@ class FailedCase(WorkerCase):
         self.declare()
         self.channel.queue_declare(self.failed, durable=True,
                                    arguments={"x-queue-type": "quorum", **arguments})
+
+    def create_ours(self):
+        subprocess.run([*PRODUCER, "-q", "--url", self.broker, "--create", self.queue], stdin=subprocess.DEVNULL,
+                       timeout=PATIENCE_S, check=True)
+        self.channel.confirm_delivery()
 
     def publish_failed(self, count, body=b"", **headers):
         for number in range(count):
@@ -128,7 +134,8 @@ class Looking(FailedCase):
         hint = ("taskwire failed: skipped 2 tasks of queue 'other'; see: taskwire failed "
                 f"--failed-queue={self.failed} other  # add your --url\n")
         self.assertEqual(self.run_failed("ls"), (b"", f"{hint}0 of 2 tasks in {self.failed}\n"))
-        self.assertEqual(self.run_failed("retry", "all")[1], f"{hint}0 retried\n")
+        replay = hint.replace("see", "to retry those").replace("  #", " retry all  #")
+        self.assertEqual(self.run_failed("retry", "all")[1], f"{replay}0 retried\n")
         self.assertIn(hint, self.run_failed("show", "00000001", expect=1)[1])
         self.assertEqual(self.count(self.failed), 2)
 
@@ -214,8 +221,7 @@ class Looking(FailedCase):
         self.assertRegex(task["id"], "^[0-9a-f]{64}$")
         self.assertIsNotNone(task["failed_at"])
         self.assertEqual(self.listed(), [task])
-        if self.version >= (4, 3):  # a requeue is free there, and a copy would lose the header
-            self.assertIn("x-death", self.take(self.failed)[1].headers)
+        self.assertIn("x-death", self.take(self.failed)[1].headers)
 
     def test_what_another_reader_holds_is_told(self):
         self.declare_failed()
@@ -320,7 +326,7 @@ class EachTaskOnce(FailedCase):
         self.channel.queue_delete(self.queue)  # this one fails all tasks at once
         self.channel.queue_declare(self.queue, durable=True, arguments={
             "x-dead-letter-exchange": "", "x-dead-letter-routing-key": self.failed, "x-message-ttl": 0})
-        self.assertEqual(self.run_failed("retry", "all")[1], "2050 retried\n")
+        self.assertEqual(self.run_failed("retry", "all", "--unchecked")[1], "2050 retried\n")
         self.until_count(2050, self.failed)
         self.assertEqual(len(self.listed_ids("--error", "expired")), 2050)
 
@@ -401,7 +407,7 @@ class Retrying(FailedCase):
         self.assertEqual(self.count(), 50)
 
     def test_what_fails_again_meanwhile_is_for_the_next_run(self):
-        self.declare_failed()
+        self.create_ours()
         self.publish_failed(200)
         self.start("--retry", "none", "--breaker", "1000", self.queue, "false",
                    stderr=subprocess.DEVNULL)
@@ -435,6 +441,32 @@ class Retrying(FailedCase):
         self.run_failed("retry", "all", expect=75)
         self.until_count(2, self.failed)
         self.assertEqual(self.count(), 1)
+
+    def test_it_stops_at_a_length_limit_that_drops_tasks(self):
+        self.declare_failed()
+        self.publish_failed(30)
+        self.channel.queue_delete(self.queue)
+        self.channel.queue_declare(self.queue, durable=True, arguments={"x-max-length": 7})
+        self.assertRegex(self.run_failed("retry", "all", expect=75)[1], "(?s)limit of 7.*7 retried")
+        self.assertEqual([task["id"][:8] for task in self.listed()], [f"{number:08}" for number in range(7, 30)])
+
+    def test_it_stops_where_consumers_could_hide_a_length_limit(self):
+        self.declare_failed()
+        self.publish_failed(30)
+        consumer = self.connection.channel()
+        consumer.basic_qos(prefetch_count=1)
+        consumer.basic_consume(self.queue, lambda *_: None)
+        self.assertRegex(self.run_failed("retry", "all", expect=75)[1], "(?s)--api-url.*--unchecked.*2 retried")
+        self.assertEqual(self.run_failed("retry", "all", "--unchecked")[1], "28 retried\n")
+
+    def test_only_a_task_whose_caller_has_got_the_failure_loses_its_reply_to(self):
+        replies = self.channel.queue_declare("", exclusive=True).method.queue
+        self.given(b"task", reply_to=replies)
+        for options in ([], ["--reply"]):
+            self.work("--once", "--retry", "none", *options, self.queue, "false", expect=1)
+            self.run_failed("retry", "all")
+        self.assertEqual(self.work("--once", "--reply", self.queue, "cat")[0], b"task")
+        self.assertEqual(self.count(replies), 1)
 
     def test_a_beginning_must_fit_one_id(self):
         self.declare_failed()
@@ -519,6 +551,17 @@ class DeadLetters(FailedCase):
         return subprocess.run([TASKWIRE, *arguments, "--url", self.broker], capture_output=True, text=True,
                               timeout=PATIENCE_S, check=True)
 
+    def readers(self):
+        if self.version < (4, 3):
+            self.skipTest("a dead letter keeps its delivery count from RabbitMQ 4.3 on")
+        return (("failed", self.queue, "--failed-queue", self.failed), ("peek", self.failed),
+                ("move", "--match", "nothing", self.failed, self.other))
+
+    def limit_deliveries(self, limit):
+        self.channel.queue_delete(self.failed)
+        self.channel.queue_declare(self.failed, durable=True,
+                                   arguments={"x-queue-type": "quorum", "x-delivery-limit": limit})
+
     def dead_letter(self, queue, requeues=(False,), **properties):
         count = self.count(self.failed)
         self.channel.basic_publish("amq.topic", queue + ".refund", queue, pika.BasicProperties(**properties))
@@ -538,20 +581,69 @@ class DeadLetters(FailedCase):
         if self.version >= (4, 3):
             self.assertEqual((reports, headers["x-death"][0]["routing-keys"]), ([0, 0], [self.queue + ".refund"]))
         else:
-            self.assertEqual(reports, [1, 0])
+            self.assertEqual((reports, "x-death" in headers),
+                             ([0, 0], True) if self.version >= (4, 0) else ([1, 0], False))
             names = ("task-exchange", "task-routing-key", "task-source-queues", "task-queue")
             self.assertEqual([headers.get(each) for each in names],
                              ["amq.topic", self.queue + ".refund", [self.queue], None])
 
-    def test_reading_keeps_a_message_that_has_exceeded_the_delivery_limit(self):
-        if self.version < (4, 3):
-            self.skipTest("a dead letter keeps its delivery count from RabbitMQ 4.3 on")
-        for command in (("failed", self.queue, "--failed-queue", self.failed), ("peek", self.failed),
-                        ("move", "--match", "nothing", self.failed, self.other)):
-            self.dead_letter(self.queue, requeues=[True] * 21)
-            self.assertIn("replaced with copies", self.taskwire(*command).stderr)
-            self.assertEqual(self.take(self.failed)[1].headers["task-routing-key"], self.queue + ".refund")
-            self.assertEqual(self.count(self.failed), 0)
+    def test_reading_keeps_a_message_whose_count_exceeds_the_delivery_limit(self):
+        readers = self.readers()
+        self.limit_deliveries(1)
+        for command in readers:
+            for requeues, reason in (([True] * 21, "delivery_limit"), ([True, False], "rejected")):
+                self.dead_letter(self.queue, requeues)
+                self.taskwire(*command)
+                headers = self.take(self.failed)[1].headers
+                self.assertEqual((headers["task-routing-key"], headers["x-death"][0]["reason"]),
+                                 (self.queue + ".refund", reason))
+                self.assertEqual(self.count(self.failed), 0)
+
+    def test_reading_keeps_twins_at_a_delivery_limit_of_zero(self):
+        readers = self.readers()
+        self.limit_deliveries(0)
+        for command in (*readers, ("peek", "-n", "2", self.failed)):
+            for _ in range(3):
+                self.dead_letter(self.queue)
+            self.assertIn("published again", self.taskwire(*command).stderr)
+            self.assertEqual(self.channel.queue_purge(self.failed).method.message_count, 3)
+
+    def test_reading_leaves_ordinary_dead_letters_untouched_and_in_order(self):
+        readers = self.readers()
+        self.channel.basic_publish("", self.failed, b"", pika.BasicProperties(message_id="a"))
+        for name in "bcd":
+            self.dead_letter(self.queue, message_id=name)
+        for command in readers:
+            self.taskwire(*command)
+        self.assertEqual([task["id"] for task in self.listed()], list("abcd"))
+        self.taskwire("peek", "-n", "2", self.failed)  # RabbitMQ puts them behind the other requeued ones
+        self.until_count(4, self.failed)
+        found = [self.take(self.failed)[1] for _ in range(4)]
+        self.assertEqual({each.message_id: "task-seen-by" in each.headers for each in found},
+                         dict.fromkeys("abcd", False))
+
+    def test_each_search_of_many_ordinary_dead_letters_finds_each_once(self):
+        self.readers()
+        unconfirmed = self.connection.channel()
+        ids = [str(number) for number in range(1200)]
+        for each in ids:
+            unconfirmed.basic_publish("", self.queue, b"task", pika.BasicProperties(message_id=each))
+        for _, (method, _, _) in zip(ids, unconfirmed.consume(self.queue)):
+            unconfirmed.basic_reject(method.delivery_tag, requeue=False)
+        for _ in range(3):
+            self.until_count(len(ids), self.failed)
+            done = self.taskwire("peek", "--json", "-n", "2000", "--match", "task", self.failed)
+            self.assertCountEqual([json.loads(line)["id"] for line in done.stdout.splitlines()], ids)
+            self.assertEqual(done.stderr.count("\n"), 1, done.stderr)
+            self.assertNotIn("moved", done.stderr)
+
+    def test_a_worker_counts_no_crash_for_the_failures_in_the_source_queue(self):
+        self.addCleanup(self.channel.queue_delete, self.failed + ".failed")
+        for requeues in ([False], [True, False], [True] * 5 + [False]):
+            self.dead_letter(self.queue, requeues)
+        out, _ = self.work("--max-tasks", "3", "--max-crashes", "1", self.failed, "--shell", 'echo "$TASK_METADATA"')
+        self.assertEqual([('"x-death"' in line, "task-crashes" in line) for line in out.decode().splitlines()],
+                         [(True, False)] * 3)
 
     def test_a_task_that_has_expired_is_replayed_with_its_routing_key(self):
         for command in (("failed", self.queue, "--failed-queue", self.failed, "retry", "all"),
@@ -578,10 +670,12 @@ class DeadLetters(FailedCase):
             self.assertRegex(err, f"(?s)skipped 1 task of queue '{self.other}'.*taskwire {remedy} .*{summary}")
         self.assertEqual([self.take(each)[2].decode() for each in (self.queue, self.failed)], [self.queue, self.other])
 
-    def test_all_replays_another_queue_if_no_message_is_its_own(self):
+    def test_retry_all_leaves_another_queue_and_names_the_command_for_it(self):
         self.dead_letter(self.other)
-        self.assertIn(f"retried dead letters of '{self.other}'", self.run_failed("retry", "all")[1])
-        self.assertEqual(self.origin_for_a_worker(), ["amq.topic", self.other + ".refund"])
+        err = self.run_failed("retry", "all")[1]
+        self.assertIn("0 retried", err)
+        self.assertEqual(self.taskwire(*re.search("those: taskwire (.*)  #", err)[1].split()).stderr, "1 retried\n")
+        self.assertEqual(self.take(self.other)[1].headers["task-routing-key"], self.other + ".refund")
 
     def test_rm_all_leaves_another_queue_even_if_no_message_is_its_own(self):
         self.dead_letter(self.other)
@@ -589,20 +683,7 @@ class DeadLetters(FailedCase):
                          f"(?s)skipped 1 task of queue '{self.other}'.*taskwire purge .*0 deleted")
         self.until_count(1, self.failed)
         err = self.taskwire("failed", self.failed, "--failed-queue", self.failed, "rm", "all", "--yes").stderr
-        self.assertRegex(err, f"(?s)deleted dead letters of '{self.other}'.*1 deleted")
-
-    def test_the_first_900_messages_decide(self):
-        # RabbitMQ 3.13 removes a death record that lacks one of these fields.
-        death = {"count": 1, "exchange": "", "routing-keys": ["key"], "time": datetime.datetime(2020, 1, 1)}
-        unconfirmed = self.connection.channel()
-        for other_count, summary in ((899, "1 retried"), (900, "901 retried")):
-            self.channel.queue_purge(self.failed)
-            for queue in [self.other] * other_count + [self.queue]:
-                unconfirmed.basic_publish("", self.failed, b"", pika.BasicProperties(headers={
-                    "x-death": [{**death, "queue": "wait", "reason": "expired"},
-                                {**death, "queue": queue, "reason": "rejected"}]}))
-            self.until_count(other_count + 1, self.failed)
-            self.assertEqual(self.run_failed("retry", "all")[1].splitlines()[-1], summary)
+        self.assertEqual(err, "1 deleted\n")
 
 
 class Deleting(FailedCase):
@@ -654,14 +735,41 @@ class BrokerUnderStrain(OwnBrokerCase, FailedCase):
             self.node.call(f"rabbit_alarm:clear_alarm({resource}), {wait}.")
 
     def test_an_alarm_is_reported_and_adds_no_task(self):
-        self.declare_failed()
+        self.create_ours()
         self.publish_failed(200)
         with self.alarm():
-            for arguments, status in ((["ls"], 0 if self.version >= (4, 3) else 75),
-                                      (["retry", "all"], 75), (["rm", "00000007-task"], 0)):
+            for arguments, status in ((["ls"], 0), (["retry", "all"], 75), (["retry", "all", "--unchecked"], 75),
+                                      (["rm", "00000007-task"], 0)):
                 self.assertIn("has a memory or disk alarm", self.run_failed(*arguments, expect=status)[1])
         self.assertEqual(len(self.listed("--limit", "0")), 199)
         self.assertEqual((self.count(), self.count(self.failed)), (0, 199))
+
+    def test_in_an_alarm_only_a_queue_that_may_drop_tasks_needs_unchecked(self):
+        self.declare_failed()
+        self.publish_failed(2)
+        self.publish(b"classic")
+        with self.alarm():
+            self.assertEqual(len(self.listed("--failed-queue", self.queue)), 1)
+            for arguments in (["ls"], ["rm", "00000001-task"]):
+                self.assertRegex(self.run_failed(*arguments, expect=75)[1], "(?s)no task was read.*--unchecked")
+            self.assertEqual(self.run_failed("rm", "00000001-task", "--unchecked")[1].splitlines()[-1], "1 deleted")
+        self.until_count(1, self.failed)
+
+    def test_a_worker_runs_a_dead_letter_that_it_cannot_copy(self):
+        if self.version < (4, 3):
+            self.skipTest("a dead letter keeps its delivery count from RabbitMQ 4.3 on")
+        self.channel.queue_declare(self.failed, durable=True,
+                                   arguments={"x-queue-type": "quorum", "x-delivery-limit": 1})
+        self.channel.queue_declare(self.queue, durable=True, arguments={
+            "x-queue-type": "quorum", "x-delivery-limit": 1, "x-dead-letter-exchange": "",
+            "x-dead-letter-routing-key": self.failed})
+        self.publish(b"task")
+        for _ in range(2):
+            self.until_count(1)
+            self.channel.basic_reject(self.channel.basic_get(self.queue)[0].delivery_tag)
+        self.until_count(1, self.failed)
+        with self.alarm():
+            self.assertEqual(self.work("--once", self.failed, "cat")[0], b"task")
 
     def test_the_check_for_an_alarm_gets_no_answer_that_could_overtake_the_report(self):
         returned = ("lists:sum([maps:get(messages_unroutable_returned_total, Each, 0) "

@@ -71,6 +71,15 @@ TEST_SUITE("failed options") {
         CHECK(parse({"mails"}).count_max == 5);
     }
 
+    TEST_CASE("rm refuses a pattern that also matches longer exit statuses") {
+        for (const char* pattern : {"exit status 1", "^exit status 1", "status 1"})
+            CHECK(complaint({"mails", "rm", "all", "--error", pattern})
+                      .ends_with("--exit 1 does not"));
+        CHECK(complaint({"mails", "rm", "all", "--error", "exit status 1$"}) == "none");
+        CHECK(complaint({"mails", "rm", "all", "--error", "exit status 69"}) == "none");
+        CHECK(complaint({"mails", "retry", "all", "--error", "exit status 1"}) == "none");
+    }
+
     TEST_CASE("what is wrong") {
         CHECK(complaint({}) == "QUEUE is missing");
         CHECK(complaint({"mails", "delete", "x"}) == "unknown action 'delete'; did you mean rm?");

@@ -69,20 +69,23 @@ class Move(AdminCase):
             self.assertIn(expected, self.taskwire("move", self.queue, self.target, expect=75)[1])
             self.until_count(30)
 
-    def test_a_cautious_move_does_not_outrun_consumers_that_could_hide_a_limit(self):
+    def test_it_does_not_outrun_consumers_that_could_hide_a_limit(self):
         self.given(*[b"task"] * 30)
         self.channel.queue_declare(self.target, durable=True)
         self.consume_one()
-        self.assertIn("no task is lost", self.taskwire("move", "--cautious", self.queue, self.target, expect=75)[1])
+        self.assertIn("no task is lost", self.taskwire("move", self.queue, self.target, expect=75)[1])
         self.until_count(28)
         self.assertIn("28 moved", self.taskwire("move", "--unchecked", self.queue, self.target)[1])
 
-    def test_a_busy_target_gets_all_tasks_with_a_warning(self):
+    def test_a_busy_queue_of_taskwire_gets_all_tasks_even_if_its_arguments_cannot_be_read(self):
         self.given(*[b"task"] * 30)
-        self.channel.queue_declare(self.target, durable=True)
+        self.taskwire("producer", "--create", self.target)
         self.consume_one()
-        self.assertIn("cannot know whether", self.taskwire("move", "-q", self.queue, self.target)[1])
-        self.until_count(29, self.target)
+        self.assertIn("10 moved", self.taskwire("move", "-n", "10", self.queue, self.target)[1])
+        self.broker = self.add_user("", "^$")
+        self.assertIn("20 moved", self.taskwire("move", self.queue, self.target)[1])
+        self.assertEqual(self.taskwire("move", self.target, self.target + ".failed")[1].split()[0], "29")
+        self.assertEqual(self.taskwire("failed", self.target, "retry", "all")[1], "29 retried\n")
 
     def test_one_connection_without_the_configure_permission_is_enough(self):
         self.produce(*"abc")

@@ -33,6 +33,20 @@ TEST_SUITE("what a delivery tells of lost runs") {
         CHECK(counted({{"x-delivery-count", 1}, {"x-acquired-count", 2}}) == 1);
     }
 
+    TEST_CASE("a dead letter's failures in its source queue are no crashes") {
+        const auto marks = [](int failed, int returned, table headers = {}) {
+            headers.append("x-death", array{table{{"queue", "source"}, {"reason", "rejected"}}});
+            headers.append("x-delivery-count", failed).append("x-acquired-count", returned);
+            const crash_marks found = crash_marks_of(delivered(headers, true));
+            return std::pair{found.counted.value(), found.needs_copy};
+        };
+        using result = std::pair<std::uint64_t, bool>;
+        CHECK(marks(1, 1) == result{0, false});
+        CHECK(marks(21, 21) == result{0, true});
+        CHECK(marks(22, 1) == result{1, false}); // it has crashed here
+        CHECK(marks(2, 2, {{"task-routing-key", "key"}}) == result{2, false}); // so has its copy
+    }
+
     TEST_CASE("a copy tells the earlier ones, and one that comes from a lease has lost a run") {
         CHECK(crash_marks_of(delivered({{"task-crashes", 2}})).noted == 2);
         CHECK(crash_marks_of(delivered({{"task-crashes", 2}, {"task-lease", "l"}})).noted == 3);

@@ -168,6 +168,18 @@ class Missing(RightsCase):
         self.assertIn("0 ok, 2 failed", err)
         self.assertEqual(self.take(self.failed)[1].headers["task-attempt"], 1)
 
+    def test_who_may_only_read_lists_a_quorum_queue_only_unchecked(self):
+        self.given(b"task")
+        self.channel.queue_declare(self.failed, durable=True, arguments={"x-queue-type": "quorum"})
+        self.channel.basic_publish("", self.failed, b"task")
+        self.allow("^$", "^$", ".*")
+        for options, status, text in (([], 77, "(?s)no write permission.*no task was read.*--unchecked"),
+                                      (["--unchecked"], 0, "1 of 1"), (["--failed-queue", self.queue], 0, "1 of 1")):
+            done = subprocess.run([TASKWIRE, "failed", "--url", self.broker, self.queue, "ls", *options],
+                                  capture_output=True, text=True, timeout=worker_support.PATIENCE_S)
+            self.assertEqual(done.returncode, status, done.stderr)
+            self.assertRegex(done.stderr, text)
+
     def test_who_may_only_read_works_until_a_task_fails(self):
         self.given(b"1", b"2")
         self.allow("^$", "^$", ".*")

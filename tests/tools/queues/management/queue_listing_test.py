@@ -88,9 +88,9 @@ class Listing(ApiCase):
         busy.basic_qos(prefetch_count=1)
         busy.basic_consume(target, lambda *_: None)
         self.produce(*"abcdef")
-        self.with_api("move", "--cautious", "-n", "5", self.queue, target)
+        self.with_api("move", "-n", "5", self.queue, target)
         self.http("PUT", f"policies/%2F/{target}", {"pattern": target, "definition": {"max-length": 4}})
-        self.with_api("move", "--cautious", self.queue, target, expect=75)
+        self.with_api("move", self.queue, target, expect=75)
 
     def limited_target(self, definition):
         """Returns a queue with two tasks, under a policy with this definition. Puts five tasks into the work queue."""
@@ -118,9 +118,17 @@ class Listing(ApiCase):
         self.assertIn("discards tasks", self.with_api("move", self.queue, target, expect=75)[1])
         self.until_count(3)
 
+    def test_a_replay_fills_its_queue_up_to_the_policy(self):
+        target = self.limited_target({"max-length": 3})
+        self.with_api("move", self.queue, self.failed)
+        err = self.with_api("failed", target, "--failed-queue", self.failed, "retry", "all", expect=75)[1]
+        self.assertIn(f"policy '{target}' sets max-length", err)
+        self.assertEqual(self.bodies(target), list("xya"))
+        self.until_count(4, self.failed)
+
     def test_move_accepts_a_ttl(self):
         target = self.limited_target({"message-ttl": 86_400_000})
-        self.with_api("move", "--cautious", self.queue, target)
+        self.with_api("move", self.queue, target)
         self.assertEqual(self.bodies(target), list("xyabcde"))
 
     def test_move_does_not_trust_another_cluster_with_the_same_name_and_queues(self):

@@ -5,6 +5,7 @@
 #include <common/task_format/format.hpp>
 #include <common/task_format/task_parser.hpp>
 #include <queues/broker/queues.hpp>
+#include <queues/browse/dead_letters.hpp>
 
 #include <fmt/format.h>
 
@@ -57,7 +58,8 @@ task_copy copy_publisher::copy_of(const scheduling::outgoing& message, const del
                             .stderr_tail = result.stderr_tail,
                             .retry_in = message.retry_in,
                             .crashes = message.lost_runs,
-                            .is_redelivered = is_redelivered(task)};
+                            .is_redelivered = is_redelivered(task),
+                            .is_replied = message.wants_reply};
     return {task.properties(), note, id, by_.login()};
 }
 
@@ -86,6 +88,14 @@ asio::awaitable<publish_result> copy_publisher::publish(scheduling::outgoing mes
         const bool is_usable = co_await declare_once(where);
         if (!is_usable)
             co_return publish_result::failed;
+        if (where.to == place::work_queue && was_dead_lettered(*task)) {
+            const broker_facts facts = co_await by_.facts();
+            message_copy whole = copy.message();
+            browse::keep_deaths(whole.headers(), *task, facts);
+            const auto outcome = co_await by_.publish(queue, whole, body);
+            if (outcome.code() != errc::header_exceeds_frame_max)
+                co_return judge(where, outcome);
+        }
         auto outcome = co_await by_.publish(queue, copy.message(), body);
         while (outcome.code() == errc::header_exceeds_frame_max && copy.shrink()) {
             say_.warning_once("a task's headers nearly fill an AMQP frame; its copy keeps them, "

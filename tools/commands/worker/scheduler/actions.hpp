@@ -49,6 +49,7 @@ struct outgoing {
     /// Distinguishes queues with the same value of `to`: the index of the task's queue, or a hash
     /// of the reply address.
     std::size_t address = 0;
+    bool wants_reply = false; // the task's caller gets its final outcome
 };
 
 /// What the scheduler asks its driver to do. "Result:" names the scheduler function that the driver

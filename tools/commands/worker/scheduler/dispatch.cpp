@@ -69,6 +69,8 @@ bool scheduler::may_start(const task& first, bool has_planned) {
 
 void scheduler::start(task& first) {
     const std::size_t queue = first.queue();
+    if (first.crashes.must_be_noted && first.facts.marks.needs_copy)
+        return hand_back(first, {});
     if (first.crashes.must_be_noted) {
         // The crash count must outlive this worker, so it is written into a copy, and the task runs
         // when that copy is delivered. If the broker refuses the copy, the original is redelivered

@@ -91,6 +91,7 @@ void scheduler::publish(task& held_task, std::vector<outgoing> messages,
     const std::optional<delay_note>& note = held_task.facts.delay.note;
     for (outgoing& each : messages) {
         each.lost_runs = held_task.crashes.count;
+        each.wants_reply = held_task.facts.wants_reply;
         if (each.to != destination::next_queue)
             each.address = each.result ? held_task.facts.reply_address : held_task.queue();
         if (note && !each.delay && each.to != destination::failed_queue)
@@ -216,6 +217,10 @@ void scheduler::on_postponed(task& held_task, bool is_confirmed) {
 }
 
 void scheduler::on_returned(task& held_task, bool is_confirmed) {
+    // A requeue could drop this dead letter, so without a copy it runs as it is.
+    if (!is_confirmed && held_task.facts.marks.needs_copy && held_task.claim && !drain_.is_on &&
+        std::exchange(held_task.crashes.must_be_noted, false))
+        return enter(held_task, state::waiting{now_});
     held_task.crashes.is_local =
         held_task.crashes.is_local && !is_confirmed; // a confirmed copy carries the count
     if (const auto task_claim = std::exchange(held_task.claim, std::nullopt))

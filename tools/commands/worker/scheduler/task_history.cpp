@@ -78,7 +78,7 @@ crash_count task_history::count_crashes(const task_facts& delivered) {
         if (recorded > delivered.marks.noted)
             return {.count = recorded, .is_local = true};
     }
-    return {judged.count, judged.must_be_noted};
+    return {judged.count, judged.must_be_noted || delivered.marks.needs_copy};
 }
 
 } // namespace taskwire::tools::scheduling

@@ -1,9 +1,8 @@
-#include <commands/move/move_target.hpp>
+#include <queues/admin/move_target.hpp>
 
+#include <queues/admin/work_queue_pass.hpp>
 #include <queues/broker/pause_marker.hpp>
 #include <queues/broker/queue_stats.hpp>
-#include <queues/broker/queue_traits.hpp>
-#include <queues/browse/queue_pass.hpp>
 #include <queues/stats/roll_call_locator.hpp>
 #include <queues/stats/status_text.hpp>
 
@@ -32,18 +31,12 @@ constexpr int length_read_count_max = 10;
 } // namespace
 
 move_target::move_target(session& session, connection_pool& pool, std::string queue,
-                         target_checks checks)
+                         bool is_unchecked)
     : session_(session),
       queue_(std::move(queue)),
       context_(make_advice_context(session.log().tool(), pool.broker(), queue_)),
       control_(pool),
-      outlet_(pool, purpose::copies),
-      is_unchecked_(checks.are_skipped && !checks.stops_in_doubt),
-      stops_in_doubt_(checks.stops_in_doubt) {
-    pool.on_blocked(purpose::copies, [&session](bool is_blocked, std::string_view reason) {
-        session.log().warning(describe_blocked(is_blocked, reason));
-    });
-}
+      is_unchecked_(is_unchecked) {}
 
 asio::awaitable<void> move_target::open(std::optional<queue_type> new_type, management::api* api,
                                         std::string source) {
@@ -68,11 +61,11 @@ asio::awaitable<void> move_target::open(std::optional<queue_type> new_type, mana
     bool are_limits_known = false;
     if (api != nullptr && !is_unchecked_)
         are_limits_known = co_await read_limits(*api, source);
-    if (may_count_ && !is_unchecked_) {
-        if (!are_limits_known)
-            co_await inspect(control_.pool().main());
-        co_await check_for_workers();
-    }
+    if (is_unchecked_)
+        co_return;
+    if (!are_limits_known)
+        co_await inspect(control_.pool().main());
+    co_await check_for_workers();
 }
 
 void move_target::close() {
@@ -119,13 +112,16 @@ asio::awaitable<bool> move_target::read_limits(management::api& api, std::string
 }
 
 asio::awaitable<void> move_target::inspect(client main_client) {
-    const planned_queue usual =
-        plan_work_queue(queue_, queue_type::quorum, failed_queue_of(queue_));
-    const queue_inspection found = co_await inspect_queue(control_, usual);
+    const queue_inspection found = co_await inspect_usual_queue(control_, queue_);
     if (const auto overflow = found.arguments.find("x-overflow"))
         rejects_when_full_ = overflow->as_string().value_or("").starts_with("reject-publish");
     if (const auto limit = found.arguments.find("x-max-length"))
         limit_ = limit->as_integer();
+    // Earlier releases declared classic queues that dead-letter their oldest tasks when full.
+    const auto target = found.arguments.find("x-dead-letter-routing-key");
+    const bool may_be_older = !limit_ && target && target->as_string() == failed_queue_of(queue_);
+    if (!rejects_when_full_ && (!found.traits.is_complete || may_be_older))
+        rejects_when_full_ = co_await is_used_by_taskwire(control_, queue_, found.arguments);
     if (!found.may_be_stream)
         co_return;
     try {
@@ -149,41 +145,24 @@ std::uint32_t move_target::room() const {
 }
 
 asio::awaitable<std::uint32_t> move_target::start_group() {
+    // The length would reveal nothing more.
+    is_unchecked_ |= rejects_when_full_ && (has_readers_ || !may_count_);
     if (is_unchecked_)
         co_return unlimited_group;
     if (!may_count_)
-        co_return accept_doubt() ? unlimited_group : 0;
+        co_return 0;
     wake_up pause(session_.executor());
     length_ = co_await read_length();
     for (; room() == 0 && has_readers_ && waited_ < room_wait_max; waited_ += room_pause) {
         co_await pause.wait_for(room_pause);
         length_ = co_await read_length();
     }
-    if (room() == 0 && !limit_ && accept_doubt())
-        co_return unlimited_group;
     is_group_safe_ = rejects_when_full_ || limit_ || has_readers_;
     if (room() == 1 && !limit_ && ++single_count_ == slow_single_count)
         session_.log().info(fmt::format("moving one task at a time, in case '{}' has a length "
                                         "limit; if it has none, --unchecked is faster",
                                         queue_));
     co_return room();
-}
-
-std::string move_target::describe_doubt() const {
-    return fmt::format("cannot know whether '{}' drops tasks, because {}", queue_,
-                       may_count_ ? "its consumers would hide a length limit"
-                                  : "the user may not count them");
-}
-
-/// Continuing is the default, because most queues have no length limit, and scripts rely on moving
-/// tasks into a queue that has consumers.
-bool move_target::accept_doubt() {
-    if (stops_in_doubt_)
-        return false;
-    session_.log().important_warning(describe_doubt() +
-                                     "; moving them anyway (--cautious would stop here)");
-    is_unchecked_ = true;
-    return true;
 }
 
 advice move_target::explain_lack_of_room() const {
@@ -196,9 +175,11 @@ advice move_target::explain_lack_of_room() const {
                             "tasks; no task is lost",
                             queue_, *limit_),
                 "run the command again when it has room", exit_code::temporary};
-    return {describe_doubt() + "; no task is lost",
-            fmt::format("{} --cautious if it has no length limit or rejects tasks when it is full",
-                        may_count_ ? "stop its consumers, or remove" : "remove"),
+    return {fmt::format("cannot know whether '{}' drops tasks, because {}; no task is lost", queue_,
+                        may_count_ ? "its consumers would hide a length limit"
+                                   : "the user may not count them"),
+            "give --api-url, so that its policies can be read, or --unchecked if it has no length "
+            "limit or rejects tasks when it is full",
             exit_code::temporary};
 }
 
@@ -217,7 +198,7 @@ asio::awaitable<std::optional<advice>> move_target::check_group(std::uint32_t co
             break;
         co_await pause.wait_for(length_pause);
     }
-    if (has_readers_ && (is_group_safe_ || accept_doubt()))
+    if (has_readers_ && is_group_safe_)
         co_return std::nullopt;
     const std::string kept =
         fmt::format("the source queue keeps the last {}, which may now be in both queues",

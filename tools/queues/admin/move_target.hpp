@@ -8,29 +8,25 @@
 
 namespace taskwire::tools::admin {
 
-struct target_checks {
-    bool are_skipped = false;
-    bool stops_in_doubt = false; // takes precedence over are_skipped
-};
-
-/// The queue that `move` fills. A full queue can confirm a new task and drop its oldest task. To
-/// prevent that, tasks are published in groups. A group's size depends on what the queue's
+/// The queue that a transfer fills. A full queue can confirm a new task and drop its oldest task.
+/// To prevent that, tasks are published in groups. A group's size depends on what the queue's
 /// arguments or the management API reveal:
 ///
 /// - A queue without a length limit, or that rejects tasks when it is full, takes any group.
+///   So does a queue that taskwire uses, if its arguments cannot be read.
 /// - A queue with a known length limit is filled up to that limit.
-/// - Any other queue may have a limit from a policy, which AMQP does not show. Without readers, the
+/// - Any other queue may have a limit from a policy, which AMQP does not show.
+/// Without readers, the
 ///   queue gets one task at a time, and its length must grow each time. Readers shorten the queue
 ///   and would hide a dropped task, so with readers it is filled only up to the greatest length
 ///   seen so far.
 ///
-/// If it is unknown whether the next task would make the queue drop one, the move warns and
-/// continues. With `stops_in_doubt`, the move stops instead.
+/// If it is unknown whether the next task would make the queue drop one, there is no room.
 ///
 /// *Lifetimes*: the session is borrowed. *Errors*: throws taskwire::error and api_error.
 class move_target {
   public:
-    move_target(session& session, connection_pool& pool, std::string queue, target_checks checks);
+    move_target(session& session, connection_pool& pool, std::string queue, bool is_unchecked);
 
     /// Checks that the queue exists. If it is missing and `new_type` is set, creates it. `api` is
     /// the management API of the target's broker, or null. `source` is the queue that the tasks
@@ -46,7 +42,6 @@ class move_target {
 
     const std::string& name() const { return queue_; }
     const advice_context& context() const { return context_; }
-    control_channel& outlet() { return outlet_; }
     /// Closes the connections to the target's broker, unless they belong to the session.
     void close();
 
@@ -58,18 +53,12 @@ class move_target {
     asio::awaitable<bool> read_limits(management::api& api, std::string source);
     asio::awaitable<void> inspect(client main_client);
     std::uint32_t room() const;
-    /// Warns that tasks may be dropped, turns the checks off and returns true. With --cautious,
-    /// only returns false.
-    bool accept_doubt();
-    std::string describe_doubt() const;
 
     session& session_;
     std::string queue_;
     advice_context context_;
-    /// Carries requests. They cannot share outlet_, because an alarm blocks a publishing
-    /// connection.
+    /// Carries only requests, because an alarm blocks a publishing connection.
     control_channel control_;
-    control_channel outlet_;   // publishes the tasks
     std::uint32_t length_ = 0; // the queue's length before the current group
     /// The greatest length seen. It starts at 1, because any queue can hold one task.
     std::uint32_t length_max_ = 1;
@@ -82,7 +71,6 @@ class move_target {
     bool is_group_safe_ = false; // the group fits even if no reader takes a task
     bool may_count_ = true;
     bool is_unchecked_;
-    bool stops_in_doubt_;
 };
 
 } // namespace taskwire::tools::admin

@@ -1,0 +1,53 @@
+#pragma once
+
+#include <common/task_format/format.hpp>
+
+#include <taskwire/message.hpp>
+
+namespace taskwire::tools::browse {
+
+/// What a queue does with a message that is requeued above its delivery limit. A policy can give
+/// any quorum queue a limit, even one that is declared without, and no client can query it.
+enum class limit_effect {
+    none,  // a classic queue has no limit
+    moves, // it dead-letters at least once, as the quorum queues of taskwire do
+    drops, // any other queue, or one whose arguments are unknown
+};
+
+enum class requeue_risk {
+    none,
+    untried, // only a limit of 0 drops the message, and one trial shows that
+    high,    // put back a copy instead
+};
+
+/// Says when a requeue is safe, for every command that reads through a queue.
+///
+/// Up to RabbitMQ 4.2, each requeue counts towards a quorum queue's limit. From 4.3 on it is free,
+/// but a dead letter brings along the count of its source queue, and any requeue drops it if that
+/// count is above the limit. Other messages have survived their count in this very queue.
+/// Source: RabbitMQ 4.3.5, rabbit_fifo.erl, maybe_set_msg_delivery_count/2 and return_one/8.
+class requeue_rule {
+  public:
+    requeue_rule() = default;
+    requeue_rule(limit_effect effect, const broker_facts& facts) : effect_(effect), facts_(facts) {}
+
+    bool is_classic() const { return effect_ == limit_effect::none; }
+    /// True if every requeue counts as a failed delivery.
+    bool is_counted() const { return !is_classic() && !facts_.has_free_requeue; }
+    /// True if a command must be able to publish copies before it takes the first message, because
+    /// only the message shows whether it needs one.
+    bool needs_copies() const { return effect_ == limit_effect::drops; }
+
+    requeue_risk risk_of(const delivery& message) const;
+    /// Tells whether a message with requeue_risk::untried is known to have survived its requeue.
+    void on_trial(bool has_returned) {
+        ordinary_risk_ = has_returned ? requeue_risk::none : requeue_risk::high;
+    }
+
+  private:
+    limit_effect effect_ = limit_effect::drops;
+    broker_facts facts_;
+    requeue_risk ordinary_risk_ = requeue_risk::untried; // of a dead letter with rejection_count
+};
+
+} // namespace taskwire::tools::browse
