@@ -67,8 +67,8 @@ asio::awaitable<void> inspection::work() {
         result_.done += retries_->moved_count();
         result_.not_done += retries_->kept_count();
         has_lost_acks_ |= retries_->has_lost_acks();
-        if (retries_->problem())
-            fail(*retries_->problem());
+        if (const std::optional<advice>& problem = retries_->problem())
+            fail(*problem);
     }
     if (failure && options_.changes_tasks() && result_.matched > 0 &&
         failure->code() == errc::request_timed_out)
@@ -108,8 +108,9 @@ asio::awaitable<browse::pass_end> inspection::read_failed_queue() {
         co_await admin::examine_queue(client_, pass_.copies(), options_.failed_queue);
     if (!source)
         co_return browse::pass_end::no_such_queue;
-    target_.emplace(session_, session_.pool(), options_.queue, options_.is_unchecked);
-    retries_.emplace(
+    target_ = std::make_unique<admin::move_target>(session_, session_.pool(), options_.queue,
+                                                   options_.is_unchecked);
+    retries_ = std::make_unique<admin::transfer>(
         pass_, *target_,
         admin::transfer_plan{.open_target = std::bind_front(&inspection::open_work_queue, this),
                              .publish = std::bind_front(&inspection::retry, this),

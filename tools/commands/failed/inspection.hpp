@@ -10,6 +10,7 @@
 #include <taskwire/client.hpp>
 
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <vector>
 
@@ -55,8 +56,8 @@ class inspection {
     task_search search_;
     id_finder names_;
     std::optional<management::api> api_;
-    std::optional<admin::move_target> target_; // QUEUE, once its name is corrected
-    std::optional<admin::transfer> retries_;
+    std::unique_ptr<admin::move_target> target_; // QUEUE, once its name is corrected
+    std::unique_ptr<admin::transfer> retries_;
     std::vector<browse::read_task> candidates_; // a name fits a part of their ids
     std::uint64_t now_s_;
     std::uint64_t treated_count_ = 0;

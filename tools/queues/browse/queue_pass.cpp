@@ -139,13 +139,13 @@ asio::awaitable<std::optional<advice>> queue_pass::probe() {
     });
     while (!*result && !copies_.is_blocked()) // until the confirm timeout at most
         co_await probe_changed_.wait();
+    const publish_outcome outcome = result->value_or(publish_outcome{});
     std::optional<advice> obstacle;
     has_alarm_ = copies_.is_blocked();
     if (has_alarm_)
         obstacle = {fmt::format("the broker has a memory or disk alarm ({})", alarm_reason_),
                     "try again when the alarm has ended", exit_code::temporary};
-    else if (const publish_outcome& outcome = **result;
-             outcome.what() != publish_outcome::kind::returned && !outcome.confirmed())
+    else if (outcome.what() != publish_outcome::kind::returned && !outcome.confirmed())
         obstacle = advise(outcome.code(), outcome.text(), context);
     // If tasks leave the queue through another channel, this connection is closed, so that the
     // user's connection limit leaves room for that channel's connection.
