@@ -94,7 +94,7 @@ class Help(unittest.TestCase):
             self.assertEqual(subprocess.run([TASKWIRE, "--help"], stdout=full, timeout=60).returncode, 75)
 
     def test_the_help_says_whether_a_missing_queue_is_created(self):
-        self.assertRegex(run("worker", "--help"), r"--create .*\(the default\)")
+        self.assertRegex(run("worker", "--help"), r"(?s)--create .*\(the default\s+without\s+--exit-when-empty\)")
         self.assertRegex(run("producer", "--help"), r"--must-exist .*\(the default\)")
 
 

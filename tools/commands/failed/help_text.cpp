@@ -28,7 +28,8 @@ command_help help_text() {
              "A retried task keeps its id and history, and starts again at attempt 1. It is "
              "removed from the failed queue only after the broker has confirmed it in QUEUE. If "
              "this command is killed in between, the task is in both queues and can run twice. "
-             "It stops if QUEUE is full or may drop tasks, as taskwire move does.",
+             "It stops if QUEUE is full or may drop tasks, as taskwire move does. A task whose "
+             "failure was replied to loses its reply_to.",
              "retry all skips cancelled tasks, unless --error selects them. In a shared "
              "dead-letter queue, retry all and rm all skip the messages of other queues."},
         .common_options = {"--error", "--exit", "--older", "--limit", "--json", "--body", "--yes",

@@ -26,8 +26,7 @@ command_help move_help() {
              "It stops if TO is full or discards tasks. AMQP does not reveal a length limit that a "
              "policy sets. So unless TO is declared to reject tasks when it is full, tasks go one "
              "at a time, and it stops if the consumers of TO do not keep up. With --api-url, it "
-             "reads "
-             "the limits of TO instead.",
+             "reads the limits of TO instead.",
              "Delayed tasks and retries stay behind, and "
              "it prints the commands that move them.",
              "With a selection, the other tasks are replaced with copies, in their order.",

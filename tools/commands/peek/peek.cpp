@@ -115,8 +115,8 @@ bool would_gain_crashes(const delivery& task) {
 void choose_return_mode(reporter& log, bool copies, const source_queue& source,
                         browse::pass_plan& plan) {
     if (!source.requeues.is_counted() && !copies) {
-        if (!source.requeues
-                 .is_classic()) // on a classic queue, even one requeue looks like a crash
+        // On a classic queue, even one requeue looks like a crash.
+        if (!source.requeues.is_classic())
             plan.keeping.needs_copy = would_gain_crashes;
         else if (!source.is_ours)
             log.info(

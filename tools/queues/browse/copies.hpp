@@ -44,8 +44,9 @@ message_copy copy_for_retry_queue(const delivery& task, std::string_view login);
 
 /// Publishes `copy`. If its headers exceed the frame size, it is sent again without x-death, and
 /// then without the task-seen-by header (see run_marks). `on_outcome` is called by the end of the
-/// next control_channel::drain(). *Errors*: throws taskwire::error if the broker cannot be reached;
-/// `on_outcome` is then not called.
+/// next control_channel::drain().
+/// *Errors*: throws taskwire::error if the broker cannot be reached; `on_outcome` is then not
+/// called.
 asio::awaitable<void> publish_copy(control_channel& outlet, std::string_view queue,
                                    message_copy& copy, std::string_view body,
                                    std::function<void(const publish_outcome&)> on_outcome);

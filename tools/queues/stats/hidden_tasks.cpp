@@ -75,6 +75,13 @@ void hidden_tasks::believe(const balance& next, time_point now) {
         recovered_at_.reset();
 }
 
+void awaited_tasks::on_waiting(std::uint64_t waiting) {
+    if (waiting < count_)
+        return;
+    count_ = waiting;
+    hidden_until_ = {};
+}
+
 void awaited_tasks::on_returned() {
     count_ = shortfall(count_, 1);
     if (count_ == 0)

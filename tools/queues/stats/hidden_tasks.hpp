@@ -2,7 +2,6 @@
 
 #include <queues/stats/queue_status.hpp>
 
-#include <algorithm>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
@@ -78,8 +77,9 @@ class awaited_tasks {
   public:
     using time_point = hidden_tasks::time_point;
 
-    /// At least `waiting` tasks are in the retry queues.
-    void on_waiting(std::uint64_t waiting) { count_ = std::max(count_, waiting); }
+    /// At least `waiting` tasks are in the retry queues. If that covers the awaited tasks, none of
+    /// them has come due in an earlier outage.
+    void on_waiting(std::uint64_t waiting);
     /// The worker has moved a task to a retry queue, whose return must not count for a hidden one.
     void on_retried(time_point now) { count_ += may_be_hidden(now) ? 1 : 0; }
     /// A task has come from a retry queue to this worker.

@@ -1,6 +1,7 @@
 """taskwire wait and --exit-when-empty end only when no task is left, and say why they still wait."""
 import os
 import pty
+import signal
 import subprocess
 
 import pika
@@ -206,9 +207,10 @@ class Outages(AdminCase):
         self.given_retry()
         worker = self.start_behind_proxy("cat")
         self.hear(worker, "waiting for the delayed tasks and retries")
+        worker.send_signal(signal.SIGSTOP)
         self.proxy.reset_connections()
-        self.hear(worker, "reconnected")
         held = self.channel.basic_get(self.rung(600_000))[0]  # now it is in no count
+        worker.send_signal(signal.SIGCONT)
         self.hear(worker, "waiting up to four minutes")
         self.channel.basic_reject(held.delivery_tag, requeue=False)
         self.assertEqual(self.finish(worker, 0)[0], b"task")

@@ -95,6 +95,12 @@ TEST_CASE("after an outage, a worker awaits the tasks that were waiting") {
         awaited.on_retried(now); // another worker may take this one
         CHECK(awaited.conclude(now));
     }
+    SUBCASE("or are still in their retry queues") {
+        awaited.on_waiting(0);
+        CHECK_FALSE(awaited.conclude(now));
+        awaited.on_waiting(1);
+        CHECK(awaited.conclude(now));
+    }
     SUBCASE("or overdue") {
         CHECK(awaited.conclude(now + hidden_tasks::time_max));
     }

@@ -50,8 +50,7 @@ command_help help_text() {
                   "--max-tasks or --once, or the circuit breaker was open."},
             {"64", "The command line or the configuration is invalid."},
             {"69", "The broker or the queue was unavailable for longer than --reconnect, the "
-                   "connection has "
-                   "reached channel_max, or --on-cancel stop has taken effect."},
+                   "connection has reached channel_max, or --on-cancel stop has taken effect."},
             {"75", "Tasks were returned to the queue or may run again, the task of --once waits "
                    "for a retry, or the worker stopped before its exit condition was met."},
             {"77", "The broker refused the login or a permission."},
