@@ -109,7 +109,7 @@ asio::awaitable<browse::pass_end> inspection::read_failed_queue() {
     if (!source)
         co_return browse::pass_end::no_such_queue;
     target_ = std::make_unique<admin::move_target>(session_, session_.pool(), options_.queue,
-                                                   options_.is_unchecked);
+                                                   options_.is_unchecked, purpose::copies);
     retries_ = std::make_unique<admin::transfer>(
         pass_, *target_,
         admin::transfer_plan{.open_target = std::bind_front(&inspection::open_work_queue, this),

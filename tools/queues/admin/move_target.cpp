@@ -31,11 +31,11 @@ constexpr int length_read_count_max = 10;
 } // namespace
 
 move_target::move_target(session& session, connection_pool& pool, std::string queue,
-                         bool is_unchecked)
+                         bool is_unchecked, purpose requests)
     : session_(session),
       queue_(std::move(queue)),
       context_(make_advice_context(session.log().tool(), pool.broker(), queue_)),
-      control_(pool),
+      control_(pool, requests),
       is_unchecked_(is_unchecked) {}
 
 asio::awaitable<void> move_target::open(std::optional<queue_type> new_type, management::api* api,

@@ -25,7 +25,10 @@ namespace taskwire::tools::admin {
 /// *Lifetimes*: the session is borrowed. *Errors*: throws taskwire::error and api_error.
 class move_target {
   public:
-    move_target(session& session, connection_pool& pool, std::string queue, bool is_unchecked);
+    /// `requests` chooses the connection for the checks. With purpose::copies they save a
+    /// connection, but an alarm that begins after a group then fails its check.
+    move_target(session& session, connection_pool& pool, std::string queue, bool is_unchecked,
+                purpose requests = purpose::control);
 
     /// Checks that the queue exists. If it is missing and `new_type` is set, creates it. `api` is
     /// the management API of the target's broker, or null. `source` is the queue that the tasks
@@ -56,7 +59,6 @@ class move_target {
     session& session_;
     std::string queue_;
     advice_context context_;
-    /// Carries only requests, because an alarm blocks a publishing connection.
     control_channel control_;
     std::uint32_t length_ = 0; // the queue's length before the current group
     /// The greatest length seen. It starts at 1, because any queue can hold one task.
