@@ -84,7 +84,7 @@ class Static(PackageCase):
         run(*enter, BIN + "taskwire", "producer", *options, "--create", self.queue, "task")
         worker = self.enterContext(subprocess.Popen(
             [*enter, *json.loads(settings["ENTRYPOINT"]), *options, self.queue, "--shell",
-             'body=$(cat); echo "$PPID"; read -r go </gate; echo "$body"'],
+             'read -r body; echo "$PPID"; read -r go </gate; echo "$body"'],
             stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True))
         self.addCleanup(worker.kill)
         self.assertEqual(worker.stdout.readline(), "1\n")

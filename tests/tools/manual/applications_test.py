@@ -156,7 +156,7 @@ class Others(ApplicationCase):
             return {(each["id"], each["body"]) for each in map(json.loads, self.shell(command).splitlines())}
 
         select = "psql -Atc 'SELECT to_json(outbox) FROM outbox'"
-        drain = "taskwire worker --jsonl --exit-when-empty mails"
+        drain = "taskwire worker --to-stdout --jsonl --exit-when-empty mails"
         committed = pairs(select)
         self.shell("! bash relay")  # there is no queue
         self.create_mails(**{"x-max-length": 100, "x-overflow": "reject-publish"})

@@ -7,7 +7,7 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
+#include <cstdlib>
 #include <span>
 #include <utility>
 
@@ -51,11 +51,11 @@ std::string substitute_argument(std::string_view argument,
     return {};
 }
 
-bool is_negative_number(std::string_view text) {
-    double number = 0;
-    const char* const end = text.data() + text.size();
-    return text.find_first_of("0123456789.") == 1 && // -inf and -nan could be options
-           std::from_chars(text.data(), end, number).ptr == end;
+/// std::from_chars would link libm, which slows the program's start.
+bool is_negative_number(const std::string& text) {
+    char* end = nullptr;
+    static_cast<void>(std::strtod(text.c_str(), &end));
+    return *end == '\0' && text.find_first_not_of("0123456789.eE+-") == std::string::npos;
 }
 
 /// These programs take `--` before the command that they run.
