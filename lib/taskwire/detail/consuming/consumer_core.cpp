@@ -108,6 +108,14 @@ template <class Method>
 settle_result consumer_core::settle(proto::channel_id where, const Method& method) {
     if (!channel_)
         return settle_result::stale;
+    if (saver_ || is_multiple(method)) [[unlikely]]
+        return settle_with_checks(where, method);
+    return send_settlement(where, method);
+}
+
+template <class Method>
+[[gnu::noinline]] settle_result consumer_core::settle_with_checks(proto::channel_id where,
+                                                                  const Method& method) {
     if constexpr (requires { method.multiple; }) {
         if (method.multiple && has_received({where, method.delivery_tag})) {
             const delivery_id first{where, tags_.range_end + 1};
@@ -117,10 +125,15 @@ settle_result consumer_core::settle(proto::channel_id where, const Method& metho
                 return settle_singly(first, method);
         }
     }
-    if (saver_) [[unlikely]]
+    if (saver_)
         if (const auto result =
                 saver_->before_settlement({where, method.delivery_tag}, requeues(method)))
             return *result;
+    return send_settlement(where, method);
+}
+
+template <class Method>
+inline settle_result consumer_core::send_settlement(proto::channel_id where, const Method& method) {
     const auto result =
         to_settle_result(channel_->owner().settle(where, method, options().ack_delay));
     if (position_.is_possible() && result == settle_result::sent && where == channel_->id())
@@ -140,10 +153,11 @@ settle_result consumer_core::settle_singly(delivery_id first, Method method) {
             !channel_->owner().machine().is_unacknowledged(message.channel, message.delivery_tag))
             return;
         if (message.delivery_tag > last_tag || is_withheld(message))
-            return skipped_.push_back(message);
+            return skipped_.push_front(message);
         method.delivery_tag = message.delivery_tag;
         result = settle(message.channel, method);
     };
+    skipped_.reverse();
     std::ranges::for_each(std::exchange(skipped_, {}), settle_or_skip);
     for (auto next = first; next.delivery_tag <= last_tag; ++next.delivery_tag)
         settle_or_skip(next);
@@ -185,8 +199,11 @@ void consumer_core::abandon() {
 
 void consumer_core::on_delivery(const proto::event::delivery& arrived) {
     life_.shorten_pause();
-    if (demand_ > 0 && --demand_ == 0) [[unlikely]]
-        pause_when_full();
+    if (demand_ > 0) [[unlikely]] {
+        --demand_;
+        if (demand_ == 0)
+            pause_when_full();
+    }
     delivery message{arrived.channel, arrived.method, *arrived.message, queue_->records().bodies};
     message.received_at_ = channel_->owner().last_traffic_at();
     if (position_.is_possible())
@@ -252,15 +269,17 @@ void consumer_core::overflow(bool is_too_many, std::size_t delivery_size) {
                          spec::basic::deliver::id};
         return failure{code, std::make_shared<const close_reason>(std::move(why))};
     };
+    if (!overflow_)
+        overflow_ = std::make_unique<overflow_state>();
     if (!limits.no_ack ||
-        overflow_bytes_ > std::max(limits.delivery_bytes_max, overflow_reserve_min)) {
+        overflow_->bytes > std::max(limits.delivery_bytes_max, overflow_reserve_min)) {
         end(failure_for(errc::channel_closed));
         return channel_->owner().close_channel(channel_->id());
     }
-    overflow_bytes_ += delivery_size + delivery_overhead;
+    overflow_->bytes += delivery_size + delivery_overhead;
     if (life_.wants(aim::end))
         return;
-    overflow_ = failure_for(make_error_code(std::errc::no_buffer_space));
+    overflow_->reason = failure_for(make_error_code(std::errc::no_buffer_space));
     stop(0, [](const failure&) {});
 }
 
@@ -289,8 +308,8 @@ void consumer_core::notify_pool() const {
 }
 
 void consumer_core::end(failure why) {
-    if (overflow_ && why.code == errc::cancelled)
-        why = overflow_;
+    if (overflow_ && overflow_->reason && why.code == errc::cancelled)
+        why = overflow_->reason;
     const bool has_close_reason = ended_.reason && ended_.code != errc::consumer_cancelled;
     if (!ended_ || (channel_ && channel_->reason() && !has_close_reason))
         ended_ = std::move(why);

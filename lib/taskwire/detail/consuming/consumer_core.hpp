@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <forward_list>
 #include <functional>
 #include <memory>
 #include <string>
@@ -200,6 +201,10 @@ class consumer_core : public std::enable_shared_from_this<consumer_core> {
         std::uint64_t last_attempt = 0; ///< see `declared_queue::is_last_attempt`
         std::uint64_t range_end = 0;    ///< the highest of a settlement with `multiple`
     };
+    struct overflow_state {
+        failure reason;        ///< what it ends with; empty if it was ending anyway
+        std::size_t bytes = 0; ///< of the deliveries that it has kept beyond its limits
+    };
     /// What stays the same while a consumer is stalled.
     struct progress {
         delivery_id last_received;
@@ -241,6 +246,10 @@ class consumer_core : public std::enable_shared_from_this<consumer_core> {
     std::string fresh_tag();
     void note_declaration();
     template <class Method>
+    settle_result settle_with_checks(proto::channel_id where, const Method& method);
+    template <class Method>
+    settle_result send_settlement(proto::channel_id where, const Method& method);
+    template <class Method>
     settle_result settle_singly(delivery_id first, Method method);
     bool is_withheld(delivery_id message) const;
     void serve_waiters();
@@ -268,20 +277,19 @@ class consumer_core : public std::enable_shared_from_this<consumer_core> {
     bool is_run_by_threads_ = false;
     bool is_renewal_due_ = false;
     bool was_paused_ = false; ///< by our own basic.cancel, since the last basic.consume
-    declared_queue declared_;
-    last_tags tags_;
-    std::vector<delivery_id> skipped_; ///< by settlements with `multiple`
-    progress progress_;
-    time_point stalled_at_ = never; ///< unless `progress_` changes before
     bool is_stall_timer_armed_ = false;
     bool has_warned_of_stall_ = false;
+    bool holds_input_up_ = false; ///< of its connection, until enough was taken
+    bool is_holding_ = false;     ///< it hands nothing over while a message is being saved
+    declared_queue declared_;
+    last_tags tags_;
+    std::forward_list<delivery_id> skipped_; ///< by settlements with `multiple`; the newest first
+    progress progress_;
+    time_point stalled_at_ = never; ///< unless `progress_` changes before
     proto::stream_position position_;
     proto::ring<delivery> ready_;
     std::size_t ready_bytes_ = 0;
-    failure overflow_;               ///< what it ends with, if an overflow has cancelled it
-    std::size_t overflow_bytes_ = 0; ///< of the deliveries that it has kept beyond its limits
-    bool holds_input_up_ = false;    ///< of its connection, until enough was taken
-    bool is_holding_ = false;        ///< it hands nothing over while a message is being saved
+    std::unique_ptr<overflow_state> overflow_; ///< null until it has overflowed
     waiters<delivery> waiters_;
     waiters<> aim_waiters_; ///< of pause, resume and set_prefetch
     waiters<> stop_waiters_;
