@@ -23,7 +23,9 @@ set(client_sources
     taskwire/detail/async/records.cpp
     taskwire/detail/async/unread_failures.cpp
     taskwire/detail/broker/broker_facts.cpp
+    taskwire/detail/consuming/batch_collector.cpp
     taskwire/detail/consuming/call_queue.cpp
+    taskwire/detail/consuming/consumer_buffer.cpp
     taskwire/detail/consuming/consumer_closing.cpp
     taskwire/detail/consuming/consumer_core.cpp
     taskwire/detail/consuming/consumer_ending.cpp
@@ -45,6 +47,7 @@ set(client_sources
     taskwire/detail/consuming/retry_plan.cpp
     taskwire/detail/consuming/rpc_core.cpp
     taskwire/detail/consuming/rpc_reply.cpp
+    taskwire/detail/consuming/run_setup.cpp
     taskwire/detail/publishing/confirm_watch.cpp
     taskwire/detail/publishing/flush_timer.cpp
     taskwire/detail/publishing/publisher_closing.cpp

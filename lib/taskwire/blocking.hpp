@@ -8,6 +8,7 @@
 #include <initializer_list>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <type_traits>
@@ -142,7 +143,19 @@ class consumer {
     void run(Handler&& handler, const run_options& options = {}) const {
         static_assert(std::is_void_v<std::invoke_result_t<Handler&, const delivery&>>,
                       "a blocking handler returns nothing; answer a request with consumer.reply");
-        run_function(std::ref(handler), options);
+        run_function(
+            [&handler](std::span<const delivery> batch) { std::invoke(handler, batch.front()); },
+            std::nullopt, options);
+    }
+    /// Like `run`, but calls `handler(std::span<const delivery>)` for batches, which are retried as
+    /// in `taskwire::consumer::run_batches`. A stop hands over one last batch of the deliveries
+    /// that have arrived.
+    template <std::invocable<std::span<const delivery>> Handler>
+    void run_batches(Handler&& handler, const batch_options& batching = {},
+                     const run_options& options = {}) const {
+        static_assert(std::is_void_v<std::invoke_result_t<Handler&, std::span<const delivery>>>,
+                      "a handler of batches returns nothing");
+        run_function(std::ref(handler), batching, options);
     }
 
     /// Acknowledges a delivery. Acks, nacks and rejects never wait.
@@ -153,7 +166,7 @@ class consumer {
     settle_result nack(delivery_id which, bool requeue) const;
     /// Like `nack`, for the same deliveries as `ack_up_to`. Do not requeue a failed batch at once:
     /// that can use up RabbitMQ 4's delivery limit within seconds, and the messages then leave
-    /// their queue. Keep the batch, and retry the work.
+    /// their queue. Use `run_batches`, which retries with pauses.
     settle_result nack_up_to(delivery_id last, bool requeue) const;
     settle_result reject(delivery_id which, bool requeue) const;
 
@@ -182,7 +195,8 @@ class consumer {
     struct state;
     class runner;
     explicit consumer(std::shared_ptr<state> of) : state_(std::move(of)) {}
-    void run_function(const std::function<void(const delivery&)>& handler,
+    void run_function(const std::function<void(std::span<const delivery>)>& handler,
+                      const std::optional<batch_options>& batching,
                       const run_options& options) const;
 
     std::shared_ptr<state> state_;

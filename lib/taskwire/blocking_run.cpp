@@ -1,11 +1,13 @@
-// The blocking `consumer::run`.
+// The blocking `consumer::run` and `run_batches`.
 #include <taskwire/blocking.hpp>
 
 #include <exception>
 #include <functional>
+#include <vector>
 
 #include <taskwire/detail/blocking/blocking_states.hpp>
 #include <taskwire/detail/consuming/handler_pool.hpp>
+#include <taskwire/detail/consuming/run_setup.hpp>
 
 namespace taskwire::blocking {
 
@@ -13,7 +15,11 @@ namespace taskwire::blocking {
 /// becomes of a delivery whose handler has thrown.
 class consumer::runner {
   public:
-    runner(consumer source, const run_options& options) : source_(std::move(source)) {
+    using handler_function = std::function<void(detail::delivery_span)>;
+
+    runner(consumer source, const std::optional<batch_options>& batching,
+           const run_options& options)
+        : source_(std::move(source)), batching_(batching) {
         const detail::blocking_call call{source_.state_};
         if (options.concurrency != 1)
             throw error{detail::failure_with(make_error_code(std::errc::invalid_argument),
@@ -23,6 +29,10 @@ class consumer::runner {
         if (!shared().failed)
             shared().failed =
                 std::make_shared<detail::failed_deliveries>(shared().held.core(), options);
+        const auto handler_count = static_cast<std::uint16_t>(shared().runner_count + 1);
+        if (batching)
+            if (const auto refusal = detail::set_up_run(core(), handler_count, batching))
+                throw error{refusal};
         count_runners(+1);
     }
     runner(const runner&) = delete;
@@ -34,10 +44,11 @@ class consumer::runner {
         count_runners(-1);
     }
 
-    void run(const std::function<void(const delivery&)>& handler) {
-        while (const auto message = next())
-            if (may_start(*message))
-                handle(handler, *message);
+    void run(const handler_function& handler) {
+        for (std::vector<delivery> batch; take_next(batch); batch.clear()) {
+            keep_startable(batch);
+            handle(handler, batch);
+        }
     }
 
   private:
@@ -58,88 +69,120 @@ class consumer::runner {
     void count_runners(int change) const {
         auto& count = shared().runner_count;
         count = static_cast<std::uint16_t>(count + change);
-        failed().set_concurrency(count);
+        failed().set_demand(detail::demand_of(count, batching_));
         core().set_run_by_threads(count != 0);
     }
 
-    /// Empty after a stop, and when the program has ended the consumer.
-    std::optional<delivery> next() const {
+    /// False after a stop, and when the program has ended the consumer.
+    bool take_next(std::vector<delivery>& batch) {
         try {
-            return source_.next();
+            if (batching_)
+                batch = next_batch();
+            else if (auto message = source_.next())
+                batch.push_back(std::move(*message));
+            return !batch.empty();
         } catch (const error& fault) {
             const settling_lock locked{source_};
             const auto& end = core().ended();
             if (!end || fault.code() != end.code) // a callback has thrown it
                 throw;
             if (shared().is_closed || detail::is_orderly(end, *core().channel()))
-                return std::nullopt;
+                return false;
             throw error{failed().with_remedy(end)};
         }
     }
 
-    /// While a close is in progress, deliveries are still buffered that can no longer be settled.
-    bool may_start(const delivery& message) const {
-        settling_lock locked{source_};
-        locked.visit.linger();
-        if (!failed().must_return(message))
-            return !core().is_stale(message);
-        core().give_back(message);
-        return false;
+    /// Like `consumer::next`, but a stop still hands over one batch of what has arrived.
+    std::vector<delivery> next_batch() {
+        detail::blocking_call call{source_.state_, std::chrono::milliseconds::max()};
+        const bool is_stopped = shared().context->loop.is_stopped();
+        if (is_stopped && !shared().ignores_stop())
+            return last_batch();
+        auto& batches = core().batches();
+        failure fault;
+        std::vector<delivery> batch;
+        const auto take = [&](const failure& outcome, std::vector<delivery>&& collected) {
+            fault = outcome;
+            batch = std::move(collected);
+        };
+        if (!call.await(batches, std::bind_front(&detail::batch_collector::next, &batches), take,
+                        /*is_stoppable=*/true))
+            return last_batch();
+        if (fault && !is_stopped)
+            throw error{fault};
+        return batch;
     }
 
-    void handle(const std::function<void(const delivery&)>& handler, const delivery& message) {
-        while (const auto thrown = call_handler(handler, message))
-            if (!pause_and_decide(message,
-                                  settle_failure(message, detail::handler_failure{thrown})))
-                return;
-        acknowledge(message);
+    std::vector<delivery> last_batch() {
+        return std::exchange(has_last_batch_, true) ? std::vector<delivery>{}
+                                                    : core().batches().take();
+    }
+
+    /// While a close is in progress, deliveries are still buffered that can no longer be settled.
+    void keep_startable(std::vector<delivery>& batch) const {
+        settling_lock locked{source_};
+        locked.visit.linger();
+        std::erase_if(batch, [this](const delivery& message) {
+            if (!failed().must_return(message))
+                return core().is_stale(message);
+            failed().give_back(message);
+            return true;
+        });
+    }
+
+    void handle(const handler_function& handler, std::vector<delivery>& batch) {
+        while (!batch.empty()) {
+            const auto thrown = call_handler(handler, batch);
+            if (!thrown)
+                return acknowledge(batch);
+            pause_and_keep_retries(batch, settle_failure(batch, detail::handler_failure{thrown}));
+        }
     }
 
     /// `pthread_cancel` unwinds with an exception that has no `exception_ptr`, and that must go on.
-    std::exception_ptr call_handler(const std::function<void(const delivery&)>& handler,
-                                    const delivery& message) const {
+    std::exception_ptr call_handler(const handler_function& handler,
+                                    detail::delivery_span batch) const {
         try {
-            handler(message);
+            handler(batch);
             return nullptr;
         } catch (...) {
             if (auto thrown = std::current_exception())
                 return thrown;
             const settling_lock locked{source_};
-            failed().abandon_retry(message);
-            core().give_back(message);
+            for (const auto& message : batch) {
+                failed().abandon_retry(message);
+                core().give_back(message);
+            }
             throw;
         }
     }
 
-    void acknowledge(const delivery& message) {
+    void acknowledge(detail::delivery_span batch) {
         has_failed_ = false;
         settling_lock locked{source_};
-        failed().on_success(message, message.redelivered());
-        if (core().options().no_ack)
-            return;
-        if (shared().may_delay_settlement())
+        if (!core().options().no_ack && !batching_ && shared().may_delay_settlement())
             locked.visit.linger();
-        const spec::basic::ack method{message.delivery_tag()};
-        if (core().settle(message.channel(), method) == settle_result::stale)
-            warn(detail::late_handler_warning);
+        failed().acknowledge(batch);
     }
 
     /// The call may wait to learn from the broker whether the queue is a stream. A stop does not
     /// end that wait, because a close could then overtake the reject.
-    detail::next_step settle_failure(const delivery& message, detail::handler_failure thrown) {
+    detail::next_step settle_failure(detail::delivery_span batch, detail::handler_failure thrown) {
         std::string unlogged_line;
         detail::next_step step;
         {
             const settling_lock locked{source_};
             unlogged_line = failed().report(thrown);
             const detail::shared_loop::wait waiting{shared().context->loop};
-            failed().settle(message.clone(), std::move(thrown), std::exchange(has_failed_, true), 0,
+            failed().settle(batch, std::move(thrown), std::exchange(has_failed_, true), 0,
                             [ticket = waiting.get_ticket(), &step, &failed = failed(),
-                             id = message.id()](const failure&, detail::next_step&& next) {
+                             ids = std::vector<delivery_id>(batch.begin(), batch.end())](
+                                const failure&, detail::next_step&& next) {
                                 if (ticket.redeem())
                                     step = next;
                                 else if (next.retries)
-                                    failed.abandon_retry(id);
+                                    for (const auto message : ids)
+                                        failed.abandon_retry(message);
                             });
             waiting.until(detail::deadline_after(shared().context->call_timeout),
                           /*is_stoppable=*/false);
@@ -149,22 +192,21 @@ class consumer::runner {
         return step;
     }
 
-    /// True if the handler gets the same delivery again. The pause passes on the exception of a
-    /// callback, and `pthread_cancel`.
-    bool pause_and_decide(const delivery& message, const detail::next_step& step) const {
+    /// Leaves those deliveries in `batch` that the handler gets again. The pause passes on the
+    /// exception of a callback, and `pthread_cancel`.
+    void pause_and_keep_retries(std::vector<delivery>& batch, const detail::next_step& step) const {
         try {
             pause_until(step.pause_end);
         } catch (...) {
             const settling_lock locked{source_};
-            failed().abandon_retry(message);
+            for (const auto& message : batch)
+                failed().abandon_retry(message);
             throw;
         }
-        if (!step.retries)
-            return false;
         const settling_lock locked{source_};
-        if (shared().context->loop.is_stopped())
+        if (step.retries && shared().context->loop.is_stopped())
             failed().stop();
-        return failed().may_retry(message);
+        failed().keep_retries(batch, step);
     }
 
     /// A stop, the consumer's end and a lost connection cut the pause short.
@@ -182,17 +224,16 @@ class consumer::runner {
             /*is_stoppable=*/true);
     }
 
-    void warn(std::string_view text) const {
-        detail::log(core().queue(), log_level::warning, text, "queue " + core().queue_name());
-    }
-
-    const consumer source_;   ///< a copy, because the caller's handle may be destroyed meanwhile
-    bool has_failed_ = false; ///< the handler threw for this thread's last delivery
+    const consumer source_; ///< a copy, because the caller's handle may be destroyed meanwhile
+    const std::optional<batch_options> batching_;
+    bool has_last_batch_ = false;
+    bool has_failed_ = false; ///< this thread's last call of the handler has thrown
 };
 
-void consumer::run_function(const std::function<void(const delivery&)>& handler,
+void consumer::run_function(const runner::handler_function& handler,
+                            const std::optional<batch_options>& batching,
                             const run_options& options) const {
-    runner{*this, options}.run(handler);
+    runner{*this, batching, options}.run(handler);
 }
 
 } // namespace taskwire::blocking

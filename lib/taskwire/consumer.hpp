@@ -4,6 +4,7 @@
 #include <memory>
 #include <optional>
 #include <ratio>
+#include <span>
 #include <string>
 #include <string_view>
 
@@ -67,7 +68,21 @@ class consumer : public detail::settling<consumer> {
     /// runs and the channel is closed; without an error after `drain`, `cancel` or `close`. To
     /// cancel this operation is to drain.
     template <std::invocable<const delivery&> Handler, class Token = asio::use_awaitable_t<>>
-    auto run(Handler&& handler, const run_options& options = {}, Token&& token = {}) const;
+    auto run(Handler&& handler, const run_options& options = {}, Token&& token = {}) const {
+        return start_run<Handler>({std::forward<Handler>(handler), get_executor()}, options,
+                                  std::forward<Token>(token));
+    }
+    /// Like `run`, but calls `handler(std::span<const delivery>)` for batches, and sends no
+    /// replies. A batch that throws is retried in place. After three failures, or one of
+    /// redeliveries or with a `permanent_error`, each of its messages becomes a batch of its own.
+    /// `on_throw` and `attempts_max` apply only to batches of one.
+    template <std::invocable<std::span<const delivery>> Handler,
+              class Token = asio::use_awaitable_t<>>
+    auto run_batches(Handler&& handler, const batch_options& batching = {},
+                     const run_options& options = {}, Token&& token = {}) const {
+        return start_run<Handler>({std::forward<Handler>(handler), get_executor(), batching},
+                                  options, std::forward<Token>(token));
+    }
     /// Ends `run`: takes no more deliveries, finishes those that `run_options::on_drain` names, and
     /// closes. Completes with (error): errc::drain_timed_out after `drain_timeout`. Without a `run`
     /// it is `close`. For a handler of that `run` which waits for it, with `co_await` or a future,
@@ -88,7 +103,7 @@ class consumer : public detail::settling<consumer> {
 
     /// Like `nack`, for the same deliveries as `ack_up_to`. Do not requeue a failed batch at once:
     /// that can use up RabbitMQ 4's delivery limit within seconds, and the messages then leave
-    /// their queue. Keep the batch, and retry the work.
+    /// their queue. Use `run_batches`, which retries with pauses.
     template <class Token = asio::use_awaitable_t<>>
     auto nack_up_to(delivery_id last, bool requeue, Token&& token = {}) const {
         return settle(last, spec::basic::nack{last.delivery_tag, true, requeue},
@@ -161,6 +176,8 @@ class consumer : public detail::settling<consumer> {
 
   private:
     friend class detail::settling<consumer>;
+    template <class Handler, class Token>
+    auto start_run(detail::any_handler handler, const run_options& options, Token&& token) const;
     template <class Method, class Token>
     auto settle(delivery_id which, const Method& method, Token&& token) const {
         if constexpr (detail::is_plain_awaitable<Token>)
@@ -236,14 +253,14 @@ auto consumer::next_within(duration longest, Token&& token) const {
         });
 }
 
-template <std::invocable<const delivery&> Handler, class Token>
-auto consumer::run(Handler&& handler, const run_options& options, Token&& token) const {
+template <class Handler, class Token>
+auto consumer::start_run(detail::any_handler handler, const run_options& options,
+                         Token&& token) const {
     static_assert(!detail::is_plain_awaitable<Token> || detail::survives_co_await<Handler>,
                   "GCC 12 may destroy this handler twice: put it into a variable, and pass that");
     return detail::initiate<>(
         handle_.core(), std::forward<Token>(token),
-        [from = handle_, options,
-         erased = detail::any_handler{std::forward<Handler>(handler), get_executor()}](
+        [from = handle_, options, erased = std::move(handler)](
             detail::consumer_core&, detail::operation_id operation, auto done) mutable {
             detail::run_handler(std::move(from), std::move(erased), options, operation,
                                 std::move(done));

@@ -66,6 +66,15 @@ struct run_options {
     std::uint32_t attempts_max = 0;
 };
 
+/// How `consumer::run_batches` groups deliveries.
+struct batch_options {
+    /// The most deliveries in a batch. A lower prefetch is raised to this many for each handler;
+    /// for a stream, an exclusive consumer and one that keeps the order it is an error.
+    std::uint16_t size_max = 100;
+    /// How long the first delivery of a batch waits for others.
+    std::chrono::milliseconds wait_max{100};
+};
+
 /// A handler throws this if a retry cannot help. Its message is treated as after the last of
 /// `run_options::attempts_max`.
 class permanent_error : public std::runtime_error {

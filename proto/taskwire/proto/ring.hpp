@@ -37,6 +37,14 @@ class ring {
         ++size_;
     }
 
+    void push_front(T value) {
+        if (size_ == capacity_)
+            grow();
+        first_ = (first_ - 1) & (capacity_ - 1);
+        slots_[first_] = std::move(value);
+        ++size_;
+    }
+
     /// One more element at the end, to be filled in place: it may hold an old value.
     T& extend() {
         if (size_ == capacity_)

@@ -10,6 +10,7 @@ if(TARGET taskwire_client)
         defaults_test.cpp
         dial_test.cpp
         fault_test.cpp
+        handler_batches_test.cpp
         handler_failure_test.cpp
         handler_reply_test.cpp
         handler_shutdown_test.cpp

@@ -152,7 +152,7 @@ TEST_SUITE("handler") {
         CHECK(
             text_of_failure(from.run(idle, {.concurrency = 0}, use_future)).ends_with("1 or more"));
         CHECK(text_of_failure(from.run(idle, {.concurrency = 2}, use_future))
-                  .ends_with("raise that"));
+                  .ends_with("raise that to 2"));
         SUBCASE("the queue is deleted") {
             auto running = from.run(idle, {}, use_future);
             take(with.open_publisher().request(spec::queue::delete_{.queue = with.queue},

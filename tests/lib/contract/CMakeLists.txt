@@ -3,8 +3,8 @@ if(NOT TARGET taskwire_testing)
     return()
 endif()
 
-add_executable(contract_test closing_test.cpp flushing_test.cpp in_place_test.cpp large_bodies_test.cpp
-    ordering_test.cpp protecting_test.cpp retrying_test.cpp saving_test.cpp settling_test.cpp status_test.cpp
+add_executable(contract_test batching_test.cpp closing_test.cpp flushing_test.cpp in_place_test.cpp
+    large_bodies_test.cpp ordering_test.cpp protecting_test.cpp retrying_test.cpp saving_test.cpp settling_test.cpp status_test.cpp
     timeouts_test.cpp unread_test.cpp)
 target_link_libraries(contract_test PRIVATE taskwire::testing taskwire_test_main)
 foreach(api IN ITEMS asio blocking loop)
@@ -24,8 +24,8 @@ taskwire_add_test(contract.outages extra OWN_BROKER NEWEST_VERSION_FIRST
 
 # Random consumer lives. The timeout is for the long form.
 add_executable(lives_test lives/driver.cpp lives/ledger.cpp lives/lives_test.cpp lives/plan.cpp
-    lives/retry_promises.cpp lives/rules.cpp lives/saving_promises.cpp lives/surroundings.cpp
-    lives/wiretap.cpp)
+    lives/plan_printing.cpp lives/retry_promises.cpp lives/rules.cpp lives/saving_promises.cpp
+    lives/surroundings.cpp lives/wiretap.cpp)
 target_link_libraries(lives_test PRIVATE taskwire::client taskwire_test_main)
 taskwire_add_test(contract.lives default BROKER EVERY_VERSION
     COMMAND ${with_url} $<TARGET_FILE:lives_test> --test-suite=lives PROPERTIES TIMEOUT 1800)

@@ -2,6 +2,7 @@
 
 #include <functional>
 #include <future>
+#include <span>
 
 #include "ledger.hpp"
 
@@ -10,6 +11,7 @@
 namespace taskwire::test {
 
 using message_handler = std::function<void(const delivery&)>;
+using batch_handler = std::function<void(std::span<const delivery>)>;
 
 class asio_service {
   public:
@@ -24,6 +26,14 @@ class asio_service {
         consumer_ = take(client_.open_consumer(queue, options, use_future));
         run_ = consumer_.run(std::move(handler), retries_, use_future);
     }
+    void start_batches(std::string_view queue, const consumer_options& options,
+                       const batch_options& batching, batch_handler handler) {
+        consumer_ = take(client_.open_consumer(queue, options, use_future));
+        run_ = consumer_.run_batches(std::move(handler), batching, retries_, use_future);
+    }
+    std::uint64_t received_count() { return take(client_.read_counters(use_future)).delivered; }
+    /// Throws what has ended the run.
+    void await_end() { take(std::move(run_)); }
     void ack_up_to(delivery_id last) { consumer_.ack_up_to(last, ignore); }
     void nack_up_to(delivery_id last, bool requeue) { consumer_.nack_up_to(last, requeue, ignore); }
     void stop() {
@@ -53,6 +63,16 @@ class blocking_service {
         consumer_ = client_.open_consumer(queue, options);
         run_ = aside([this, handler = std::move(handler)] { consumer_.run(handler, retries_); });
     }
+    void start_batches(std::string_view queue, const consumer_options& options,
+                       const batch_options& batching, batch_handler handler) {
+        consumer_ = client_.open_consumer(queue, options);
+        run_ = aside([this, batching, handler = std::move(handler)] {
+            consumer_.run_batches(handler, batching, retries_);
+        });
+    }
+    std::uint64_t received_count() { return client_.read_counters().delivered; }
+    /// Throws what has ended the run.
+    void await_end() { take(std::move(run_)); }
     void ack_up_to(delivery_id last) { consumer_.ack_up_to(last); }
     void nack_up_to(delivery_id last, bool requeue) { consumer_.nack_up_to(last, requeue); }
     void stop() {

@@ -1,6 +1,8 @@
 #pragma once
 
 #include <memory>
+#include <optional>
+#include <span>
 #include <type_traits>
 
 #include <taskwire/detail/async/initiate.hpp>
@@ -24,15 +26,56 @@ template <class Handler>
 inline constexpr bool survives_co_await = true;
 #endif
 
-/// A handler of `consumer::run` of any type: a function or a coroutine, with or without a reply.
-/// Copies share the program's object.
+/// What a handler is called for: a batch, or a single delivery.
+using delivery_span = std::span<const delivery>;
+
+/// A handler of `consumer::run` or `run_batches` of any type: a function or a coroutine, with or
+/// without a reply. Copies share the program's object.
 class any_handler {
   public:
     template <class Handler>
-    any_handler(Handler handler, const strand& home)
-        : call_(&call<Handler>), replies_(!std::is_void_v<value_of<Handler>>) {
-        if constexpr (!returns_awaitable<Handler>)
-            invoke_ = &invoke<Handler>;
+    any_handler(Handler handler, const strand& home) {
+        bind<const delivery&>(std::move(handler), home);
+    }
+    template <class Handler>
+    any_handler(Handler handler, const strand& home, const batch_options& batching)
+        : batching_(batching) {
+        static_assert(std::is_void_v<value_of<Handler, delivery_span>>,
+                      "a handler of batches returns nothing");
+        bind<delivery_span>(std::move(handler), home);
+    }
+
+    asio::awaitable<void> operator()(delivery_span batch, response& answer) const {
+        return call_(target_.get(), batch, answer);
+    }
+    /// The same without a coroutine, for a handler that is none.
+    void call_function(delivery_span batch, response& answer) const {
+        invoke_(target_.get(), batch, answer);
+    }
+    bool replies() const { return replies_; }
+    bool is_coroutine() const { return invoke_ == nullptr; }
+    /// Empty if it takes single deliveries.
+    const std::optional<batch_options>& batching() const { return batching_; }
+    /// Where it must run; empty: on the strand.
+    const asio::any_io_executor& executor() const { return executor_; }
+    /// Keeps that executor running from the call of `run` on; null on the strand.
+    const std::shared_ptr<executor_work>& work() const { return work_; }
+
+  private:
+    template <class Handler, class Argument>
+    using result_of = std::invoke_result_t<Handler&, Argument>;
+    template <class Handler, class Argument>
+    using value_of = typename awaited<result_of<Handler, Argument>>::type;
+    template <class Handler, class Argument>
+    static constexpr bool returns_awaitable =
+        !std::same_as<value_of<Handler, Argument>, result_of<Handler, Argument>>;
+
+    template <class Argument, class Handler>
+    void bind(Handler handler, const strand& home) {
+        call_ = &call<Handler, Argument>;
+        replies_ = !std::is_void_v<value_of<Handler, Argument>>;
+        if constexpr (!returns_awaitable<Handler, Argument>)
+            invoke_ = &invoke<Handler, Argument>;
         if constexpr (!unbound<Handler>)
             if (!is_at_home(handler, home))
                 executor_ = asio::get_associated_executor(handler, home);
@@ -41,61 +84,49 @@ class any_handler {
         target_ = std::make_shared<Handler>(std::move(handler));
     }
 
-    asio::awaitable<void> operator()(const delivery& task, response& answer) const {
-        return call_(target_.get(), task, answer);
+    /// A reference, because a coroutine may take its argument by reference.
+    template <class Argument>
+    static const auto& argument_for(const delivery_span& batch) {
+        if constexpr (std::same_as<Argument, delivery_span>)
+            return batch;
+        else
+            return batch.front();
     }
-    /// The same without a coroutine, for a handler that is none.
-    void call_function(const delivery& task, response& answer) const {
-        invoke_(target_.get(), task, answer);
-    }
-    bool replies() const { return replies_; }
-    bool is_coroutine() const { return invoke_ == nullptr; }
-    /// Where it must run; empty: on the strand.
-    const asio::any_io_executor& executor() const { return executor_; }
-    /// Keeps that executor running from the call of `run` on; null on the strand.
-    const std::shared_ptr<executor_work>& work() const { return work_; }
 
-  private:
-    template <class Handler>
-    using result_of = std::invoke_result_t<Handler&, const delivery&>;
-    template <class Handler>
-    using value_of = typename awaited<result_of<Handler>>::type;
-    template <class Handler>
-    static constexpr bool returns_awaitable = !std::same_as<value_of<Handler>, result_of<Handler>>;
-
-    template <class Handler>
-    static asio::awaitable<void> call(void* target, const delivery& task,
+    template <class Handler, class Argument>
+    static asio::awaitable<void> call(void* target, delivery_span batch,
                                       [[maybe_unused]] response& answer) {
-        using value = value_of<Handler>;
+        using value = value_of<Handler, Argument>;
         static_assert(std::is_void_v<value> || std::constructible_from<response, value>,
                       "a handler returns nothing, a std::string or a taskwire::response");
         [[maybe_unused]] auto& handler = *static_cast<Handler*>(target);
-        if constexpr (returns_awaitable<Handler> && std::is_void_v<value>) {
-            co_await handler(task);
-        } else if constexpr (returns_awaitable<Handler>) {
-            auto result = co_await handler(task);
+        if constexpr (returns_awaitable<Handler, Argument> && std::is_void_v<value>) {
+            co_await handler(argument_for<Argument>(batch));
+        } else if constexpr (returns_awaitable<Handler, Argument>) {
+            auto result = co_await handler(argument_for<Argument>(batch));
             answer = response{std::move(result)};
         } else {
-            invoke<Handler>(target, task, answer);
+            invoke<Handler, Argument>(target, batch, answer);
         }
         co_return;
     }
 
-    template <class Handler>
-    static void invoke(void* target, const delivery& task, [[maybe_unused]] response& answer) {
+    template <class Handler, class Argument>
+    static void invoke(void* target, delivery_span batch, [[maybe_unused]] response& answer) {
         auto& handler = *static_cast<Handler*>(target);
-        if constexpr (std::is_void_v<result_of<Handler>>)
-            handler(task);
+        if constexpr (std::is_void_v<result_of<Handler, Argument>>)
+            handler(argument_for<Argument>(batch));
         else
-            answer = response{handler(task)};
+            answer = response{handler(argument_for<Argument>(batch))};
     }
 
     std::shared_ptr<void> target_;
-    asio::awaitable<void> (*call_)(void*, const delivery&, response&);
-    void (*invoke_)(void*, const delivery&, response&) = nullptr;
+    asio::awaitable<void> (*call_)(void*, delivery_span, response&) = nullptr;
+    void (*invoke_)(void*, delivery_span, response&) = nullptr;
     asio::any_io_executor executor_;
     std::shared_ptr<executor_work> work_;
-    bool replies_;
+    std::optional<batch_options> batching_;
+    bool replies_ = false;
 };
 
 } // namespace taskwire::detail

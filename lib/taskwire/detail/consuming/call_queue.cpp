@@ -32,7 +32,7 @@ class call_queue::job {
             try {
                 queue_->post_jobs(*handler); // for the calls behind this one
                 const auto start = now();
-                handler->call_function(current().task, current().answer);
+                handler->call_function(current().batch, current().answer);
                 was_quick = now() - start < quick_call_time;
             } catch (...) {
                 thrown = std::current_exception();
@@ -62,7 +62,7 @@ class call_queue::job {
             co_return;
         std::exception_ptr thrown;
         try {
-            co_await (*handler)(self.current().task, self.current().answer);
+            co_await (*handler)(self.current().batch, self.current().answer);
         } catch (...) {
             thrown = std::current_exception();
         }

@@ -26,7 +26,7 @@ class call_queue : public std::enable_shared_from_this<call_queue> {
   public:
     /// Between `push` and `take_ended` it belongs to the handler's thread.
     struct call {
-        delivery task;
+        std::vector<delivery> batch;
         response answer;
         std::exception_ptr thrown;
         bool has_started = false;

@@ -12,11 +12,6 @@
 namespace taskwire::detail {
 namespace {
 
-/// The least room for the deliveries that cross the cancel after an overflow. Units: bytes.
-constexpr std::size_t overflow_reserve_min = std::size_t{64} << 20U;
-/// About what a delivery occupies besides its own bytes.
-constexpr std::size_t delivery_overhead = 256;
-
 bool is_multiple(const spec::basic::reject& /*settlement*/) {
     return false;
 }
@@ -86,6 +81,13 @@ void consumer_core::serve_waiters() {
         waiters_.complete_first({}, take());
     if (ended_ && ready_.empty())
         waiters_.complete_all(ended_);
+    if (batches_)
+        batches_->serve_waiters();
+}
+
+void consumer_core::collect_batches(const batch_options& options) {
+    if (!batches_)
+        batches_ = std::make_unique<batch_collector>(*this, options);
 }
 
 bool consumer_core::has_received(delivery_id message) const {
@@ -181,7 +183,7 @@ void consumer_core::request(proto::encoded_method method, operation_id operation
 void consumer_core::cancel(operation_id operation) {
     if (const auto pool = pool_.lock(); pool && pool->cancel(operation))
         return;
-    if (saver_ && saver_->cancel(operation))
+    if ((saver_ && saver_->cancel(operation)) || (batches_ && batches_->cancel(operation)))
         return;
     if (!waiters_.cancel(operation) && !aim_waiters_.cancel(operation) &&
         !stop_waiters_.cancel(operation) && channel_)
@@ -193,6 +195,8 @@ void consumer_core::abandon() {
     waiters_.abandon();
     aim_waiters_.abandon();
     stop_waiters_.abandon();
+    if (batches_)
+        batches_->abandon();
     if (const auto calls = std::exchange(calls_, nullptr))
         calls->abandon();
 }
@@ -237,67 +241,8 @@ void consumer_core::on_delivery(const proto::event::delivery& arrived) {
     ready_.extend() = std::move(message);
     if (is_paced)
         pace();
-}
-
-/// Holds the connection's input up while too much waits, and no longer: RabbitMQ drops a connection
-/// that reads nothing for 30 s.
-void consumer_core::pace() {
-    const bool is_full = ready_.size() > 1 && (ready_.size() > what_.options.delivery_count_max ||
-                                               ready_bytes_ > what_.options.delivery_bytes_max);
-    if (!is_full)
-        return let_input_go();
-    if (!std::exchange(holds_input_up_, true))
-        channel_->owner().hold_input_up(true);
-}
-
-void consumer_core::let_input_go() {
-    if (std::exchange(holds_input_up_, false))
-        channel_->owner().hold_input_up(false);
-}
-
-/// The broker sends faster than deliveries are taken, so the consumer ends. A close returns its
-/// deliveries, but with `no_ack` it would lose those on their way. Such a consumer is cancelled
-/// instead, and closes only if more cross the cancel than its reserve holds.
-void consumer_core::overflow(bool is_too_many, std::size_t delivery_size) {
-    const consumer_options& limits = options();
-    const auto failure_for = [&](std::error_code code) {
-        const auto limit =
-            is_too_many
-                ? "delivery_count_max (" + std::to_string(limits.delivery_count_max) + ")"
-                : "delivery_bytes_max (" + std::to_string(limits.delivery_bytes_max) + ") bytes of";
-        close_reason why{code, "more than " + limit + " deliveries waited to be taken", false,
-                         spec::basic::deliver::id};
-        return failure{code, std::make_shared<const close_reason>(std::move(why))};
-    };
-    if (!overflow_)
-        overflow_ = std::make_unique<overflow_state>();
-    if (!limits.no_ack ||
-        overflow_->bytes > std::max(limits.delivery_bytes_max, overflow_reserve_min)) {
-        end(failure_for(errc::channel_closed));
-        return channel_->owner().close_channel(channel_->id());
-    }
-    overflow_->bytes += delivery_size + delivery_overhead;
-    if (life_.wants(aim::end))
-        return;
-    overflow_->reason = failure_for(make_error_code(std::errc::no_buffer_space));
-    stop(0, [](const failure&) {});
-}
-
-/// Drops the waiting deliveries that the broker has taken back.
-void consumer_core::drop_stale_deliveries() {
-    if (saver_)
-        saver_->on_interrupted();
-    for (auto left = ready_.size(); left > 0; --left) {
-        auto first = ready_.pop_front();
-        if (is_stale(first))
-            ready_bytes_ -= first.size();
-        else
-            ready_.push_back(std::move(first));
-    }
-    if (holds_input_up_)
-        pace();
-    serve_waiters();
-    notify_pool();
+    if (batches_)
+        batches_->serve_waiters();
 }
 
 void consumer_core::notify_pool() const {
@@ -333,6 +278,13 @@ asio::awaitable<delivery> wait_next(std::shared_ptr<consumer_core> core) {
             self.next(operation, std::move(done));
         });
     co_return arrived;
+}
+
+asio::awaitable<std::vector<delivery>> wait_batch(const std::shared_ptr<consumer_core>& core) {
+    return initiate<std::vector<delivery>>(
+        core, asio::use_awaitable, [](consumer_core& self, operation_id operation, auto done) {
+            self.batches().next(operation, std::move(done));
+        });
 }
 
 template <class Method>

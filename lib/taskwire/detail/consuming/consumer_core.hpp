@@ -16,6 +16,7 @@
 #include <taskwire/detail/async/handle.hpp>
 #include <taskwire/detail/async/waiters.hpp>
 #include <taskwire/detail/consuming/any_handler.hpp>
+#include <taskwire/detail/consuming/batch_collector.hpp>
 #include <taskwire/detail/consuming/consumer_ending.hpp>
 #include <taskwire/detail/consuming/retry_plan.hpp>
 #include <taskwire/detail/session/connection_core.hpp>
@@ -122,6 +123,15 @@ class consumer_core : public std::enable_shared_from_this<consumer_core> {
     bool has_ready() const { return !ready_.empty() && !is_holding_; }
     /// The first delivery that waits.
     delivery take();
+    /// Undoes `take`. The messages must be in order, and at least one.
+    void take_back(std::vector<delivery> messages);
+    const proto::ring<delivery>& ready() const { return ready_; }
+    /// Should waiting deliveries be taken, because the prefetch or the limits allow no more?
+    bool is_saturated() const;
+    /// The options of the first call apply.
+    void collect_batches(const batch_options& options);
+    /// Only after `collect_batches`.
+    batch_collector& batches() const { return *batches_; }
     void next(operation_id operation, delivery_callback done);
     /// Calls back without a delivery when none has come within `longest`.
     void next_within(duration longest, operation_id operation, optional_delivery_callback done);
@@ -212,6 +222,12 @@ class consumer_core : public std::enable_shared_from_this<consumer_core> {
         friend bool operator==(const progress&, const progress&) = default;
     };
 
+    // consumer_buffer.cpp
+    void drop_stale_deliveries();
+    void overflow(bool is_too_many, std::size_t delivery_size);
+    void pace();
+    void let_input_go();
+
     // consumer_closing.cpp
     void close_channel(operation_id operation, close_callback done);
     consumer_ending ending() const;
@@ -253,11 +269,7 @@ class consumer_core : public std::enable_shared_from_this<consumer_core> {
     settle_result settle_singly(delivery_id first, Method method);
     bool is_withheld(delivery_id message) const;
     void serve_waiters();
-    void drop_stale_deliveries();
     void leave_keeper();
-    void overflow(bool is_too_many, std::size_t delivery_size);
-    void pace();
-    void let_input_go();
 
     std::shared_ptr<completion_queue> queue_;
     consumer_request what_;
@@ -299,6 +311,7 @@ class consumer_core : public std::enable_shared_from_this<consumer_core> {
     std::weak_ptr<handler_pool> pool_;
     std::weak_ptr<failed_deliveries> failed_;
     std::shared_ptr<delivery_saver> saver_; ///< null until a message has to be saved
+    std::unique_ptr<batch_collector> batches_;
 };
 
 template <class Token>
@@ -329,6 +342,9 @@ struct drain_request {
 
 /// The next delivery; does not suspend when it has come already.
 asio::awaitable<delivery> wait_next(std::shared_ptr<consumer_core> core);
+
+/// The next batch of a consumer that collects them.
+asio::awaitable<std::vector<delivery>> wait_batch(const std::shared_ptr<consumer_core>& core);
 
 /// Settles a delivery; does not suspend on the strand. Method: ack, nack or reject.
 template <class Method>

@@ -1,6 +1,8 @@
 #pragma once
 
+#include <span>
 #include <utility>
+#include <vector>
 
 #include <taskwire/message.hpp>
 
@@ -13,5 +15,13 @@ struct delivery_order {
                std::pair{right.channel.epoch, right.delivery_tag};
     }
 };
+
+inline std::vector<delivery> clones_of(std::span<const delivery> messages) {
+    std::vector<delivery> clones;
+    clones.reserve(messages.size());
+    for (const auto& message : messages)
+        clones.push_back(message.clone());
+    return clones;
+}
 
 } // namespace taskwire::detail

@@ -36,22 +36,41 @@ std::string failed_deliveries::report(const handler_failure& thrown) const {
 
 /// The header x-stream-offset does not prove that the queue is a stream: a message that was copied
 /// from a stream keeps it.
-void failed_deliveries::settle(delivery message, handler_failure thrown, bool has_failed_before,
+void failed_deliveries::settle(delivery_span batch, handler_failure thrown, bool has_failed_before,
                                operation_id operation, callback<const failure&, next_step&&> done) {
     consumer_->set_failed_deliveries(weak_from_this());
-    if (!consumer_->may_be_from_stream(message.redelivered()) || consumer_->is_certainly_stream() ||
-        consumer_->is_stale(message))
-        return done({}, act(std::move(message), thrown, has_failed_before));
-    retried_[message].is_pausing = true;
-    consumer_->probe_queue_type(operation, [self = shared_from_this(), message = std::move(message),
+    if (!consumer_->may_be_from_stream(batch.back().redelivered()) ||
+        consumer_->is_certainly_stream() || consumer_->is_stale(batch.back()))
+        return done({}, act(batch, thrown, has_failed_before));
+    for (const auto& message : batch)
+        retried_[message].is_pausing = true;
+    consumer_->probe_queue_type(operation, [self = shared_from_this(), clones = clones_of(batch),
                                             thrown = std::move(thrown), has_failed_before,
                                             done = std::move(done)](const failure&) mutable {
-        done({}, self->act(std::move(message), thrown, has_failed_before));
+        done({}, self->act(clones, thrown, has_failed_before));
     });
 }
 
-next_step failed_deliveries::act(delivery message, const handler_failure& thrown,
+next_step failed_deliveries::act(delivery_span batch, const handler_failure& thrown,
                                  bool has_failed_before) {
+    return batch.size() == 1 ? act_on_message(batch.front(), thrown, has_failed_before)
+                             : act_on_batch(batch, thrown);
+}
+
+next_step failed_deliveries::act_on_batch(delivery_span batch, const handler_failure& thrown) {
+    const int failure_count = retried_[batch.back()].batch_failure_count + 1;
+    for (const auto& message : batch)
+        retried_.erase(message);
+    if (consumer_->is_stale(batch.back()))
+        return {};
+    if (!splits_batch(failure_count, thrown.is_permanent, batch.back().redelivered()))
+        return retry_in_place(batch, {.batch_failure_count = failure_count});
+    consumer_->batches().split(batch);
+    return {};
+}
+
+next_step failed_deliveries::act_on_message(const delivery& message, const handler_failure& thrown,
+                                            bool has_failed_before) {
     const auto earlier = retried_.extract(message);
     const bool was_early_retry = schedule_->count_early_retry(message.redelivered());
     if (consumer_->is_stale(message))
@@ -72,7 +91,7 @@ next_step failed_deliveries::act(delivery message, const handler_failure& thrown
                                 .has_free_requeue = consumer_->has_free_requeue(),
                                 .declared = consumer_->declared()});
     if (action == failure_action::retry_in_place)
-        return retry_in_place(message, failure_count);
+        return retry_in_place({&message, 1}, {.failure_count = failure_count});
     if (action == failure_action::requeue)
         return {schedule_->add(message, has_failed_before, was_early_retry)};
     give_up(message, thrown, action, failure_count);
@@ -80,16 +99,18 @@ next_step failed_deliveries::act(delivery message, const handler_failure& thrown
 }
 
 /// A stream has no way back, so only its reader's stop ends the retries.
-next_step failed_deliveries::retry_in_place(const delivery& message, std::uint64_t failure_count) {
+next_step failed_deliveries::retry_in_place(delivery_span batch, retried_delivery retried) {
     const bool can_return = !consumer_->options().no_ack && !consumer_->is_certainly_stream();
-    const auto return_at =
-        can_return ? latest_requeue(message, consumer_->limits_of_retries()) : never;
-    retried_[message] = {.failure_count = failure_count,
-                         .fingerprint = message_memory::fingerprint_of(message),
-                         .return_at = return_at,
-                         .is_pausing = true};
-    const auto retry_at = proto::saturating_add(now(), grown_pause(options_, failure_count - 1));
-    const auto pause_end = std::min(retry_at, return_at);
+    retried.return_at =
+        can_return ? latest_requeue(batch.front(), consumer_->limits_of_retries()) : never;
+    retried.is_pausing = true;
+    for (const auto& message : batch) {
+        retried.fingerprint = message_memory::fingerprint_of(message);
+        retried_[message] = retried;
+    }
+    const auto earlier_count = std::max<std::uint64_t>(retried.failure_count, 1) - 1;
+    const auto retry_at = proto::saturating_add(now(), grown_pause(options_, earlier_count));
+    const auto pause_end = std::min(retry_at, retried.return_at);
     schedule_->note_hold(pause_end);
     return {pause_end, /*retries=*/true};
 }
@@ -132,6 +153,16 @@ bool failed_deliveries::may_retry(delivery_id message) {
     return false;
 }
 
+void failed_deliveries::keep_retries(std::vector<delivery>& batch, const next_step& step) {
+    std::erase_if(batch,
+                  [&](const delivery& message) { return !step.retries || !may_retry(message); });
+}
+
+void failed_deliveries::give_back(const delivery& message) {
+    retried_.erase(message);
+    consumer_->give_back(message);
+}
+
 void failed_deliveries::abandon_retry(delivery_id message) {
     const auto retried = retried_.extract(message);
     if (retried && !consumer_->options().no_ack && !consumer_->is_stale(message))
@@ -148,7 +179,8 @@ void failed_deliveries::return_to_queue(delivery_id message, const retried_deliv
         returned_at_ = std::max(returned_at_, now());
     if (is_stream)
         return;
-    returned_counts_.remember(retried.fingerprint, retried.failure_count);
+    if (retried.failure_count != 0)
+        returned_counts_.remember(retried.fingerprint, retried.failure_count);
     if (is_stopped_ && !consumer_->is_ending())
         schedule_->add_at(message, retried.return_at);
     else
@@ -159,6 +191,20 @@ void failed_deliveries::on_success(delivery_id message, bool is_redelivered) {
     if (!retried_.empty()) [[unlikely]]
         retried_.erase(message);
     schedule_->on_success(is_redelivered);
+}
+
+void failed_deliveries::acknowledge(delivery_span batch) {
+    bool is_late = false;
+    for (const auto& message : batch) {
+        on_success(message, message.redelivered());
+        const spec::basic::ack method{message.delivery_tag()};
+        if (!consumer_->options().no_ack &&
+            consumer_->settle(message.channel(), method) == settle_result::stale)
+            is_late = true;
+    }
+    if (is_late)
+        log(consumer_->queue(), log_level::warning, late_handler_warning,
+            "queue " + consumer_->queue_name());
 }
 
 bool failed_deliveries::needs_order() const {

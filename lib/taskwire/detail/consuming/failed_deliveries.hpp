@@ -6,6 +6,7 @@
 #include <memory>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include <taskwire/detail/consuming/consumer_core.hpp>
 #include <taskwire/detail/consuming/delivery_order.hpp>
@@ -33,7 +34,7 @@ struct next_step {
 };
 
 /// Decides what follows an exception of a consumer's handler, and does it, for all three APIs.
-/// `plan_failure` has the rules.
+/// `plan_failure` and `splits_batch` have the rules.
 /// *Thread safety*: only on the strand.
 class failed_deliveries : public std::enable_shared_from_this<failed_deliveries> {
   public:
@@ -43,24 +44,29 @@ class failed_deliveries : public std::enable_shared_from_this<failed_deliveries>
 
     failed_deliveries(std::shared_ptr<consumer_core> consumer, const run_options& options);
 
-    /// The number of handlers that the prefetch has to keep busy.
-    void set_concurrency(std::uint16_t count) { schedule_->set_concurrency(count); }
+    void set_demand(std::uint16_t count) { schedule_->set_demand(count); }
     void set_error_reply(error_reply reply) { error_reply_ = std::move(reply); }
 
     /// Logs an exception. If there is no log, it returns the line for stderr.
     std::string report(const handler_failure& thrown) const;
-    /// Settles the delivery of a handler that has thrown, or holds it for a retry. It may first ask
-    /// the broker whether the queue is a stream. `has_failed_before` refers to the handler's
-    /// previous delivery.
-    void settle(delivery message, handler_failure thrown, bool has_failed_before,
+    /// Settles the delivery or batch of a handler that has thrown, or holds it for a retry. It may
+    /// first ask the broker whether the queue is a stream. `has_failed_before` refers to the
+    /// handler's previous call.
+    void settle(delivery_span batch, handler_failure thrown, bool has_failed_before,
                 operation_id operation, callback<const failure&, next_step&&> done);
     /// After the pause of a retry in place. False if the delivery has gone back instead, because
     /// the consumer stops, or its acknowledgement would soon be late.
     bool may_retry(delivery_id message);
+    /// After the pause: leaves those deliveries in `batch` that the handler gets again.
+    void keep_retries(std::vector<delivery>& batch, const next_step& step);
+    /// Returns a delivery to its queue, without a further call of the handler.
+    void give_back(const delivery& message);
     /// The handler will not be called again for a delivery that was to be retried in place.
     void abandon_retry(delivery_id message);
     /// Call this whenever a handler returns.
     void on_success(delivery_id message, bool is_redelivered);
+    /// The same, and acknowledges the deliveries. It warns once if that is too late.
+    void acknowledge(delivery_span batch);
     /// The handlers stop, although the consumer goes on.
     void stop() { is_stopped_ = true; }
 
@@ -82,14 +88,18 @@ class failed_deliveries : public std::enable_shared_from_this<failed_deliveries>
   private:
     /// A delivery that is retried in place.
     struct retried_delivery {
-        std::uint64_t failure_count = 0;
+        std::uint64_t failure_count = 0; ///< on its own
+        int batch_failure_count = 0;
         std::size_t fingerprint = 0;
         time_point return_at{};
         bool is_pausing = false;
     };
 
-    next_step act(delivery message, const handler_failure& thrown, bool has_failed_before);
-    next_step retry_in_place(const delivery& message, std::uint64_t failure_count);
+    next_step act(delivery_span batch, const handler_failure& thrown, bool has_failed_before);
+    next_step act_on_message(const delivery& message, const handler_failure& thrown,
+                             bool has_failed_before);
+    next_step act_on_batch(delivery_span batch, const handler_failure& thrown);
+    next_step retry_in_place(delivery_span batch, retried_delivery retried);
     void give_up(const delivery& message, const handler_failure& thrown, failure_action action,
                  std::uint64_t failure_count);
     void return_to_queue(delivery_id message, const retried_delivery& retried);

@@ -5,6 +5,7 @@
 #include <asio/bind_cancellation_slot.hpp>
 #include <asio/co_spawn.hpp>
 
+#include <taskwire/detail/consuming/run_setup.hpp>
 #include <taskwire/detail/session/channel_core.hpp>
 #include <taskwire/detail/session/session.hpp>
 
@@ -25,33 +26,18 @@ handler_pool::handler_pool(handle<consumer_core> from, any_handler handler,
       drain_timer_(consumer().get_strand()),
       failed_(std::make_shared<failed_deliveries>(from_.core(), options)) {}
 
-/// Why it cannot start; nullptr if it can.
-const char* handler_pool::refusal() const {
-    if (options_.concurrency == 0)
-        return "run_options::concurrency is 0: give 1 or more";
-    if (consumer().is_run())
-        return "the consumer has a handler already: open another consumer";
-    if (!consumer().prefetches(options_.concurrency) && !consumer().may_overlap())
-        return "run_options::concurrency is above the consumer's prefetch_count: raise that";
-    return nullptr;
-}
-
-/// Delayed acknowledgements can take up half of the prefetch.
-std::uint16_t handler_pool::raised_prefetch() const {
-    const int factor = consumer().options().ack_delay.count() > 0 ? 2 : 1;
-    return static_cast<std::uint16_t>(std::min(factor * options_.concurrency, 65'535));
-}
-
 void handler_pool::start(operation_id operation, close_callback done) {
-    if (const char* why = refusal())
-        return done(failure_with(make_error_code(asio::error::invalid_argument), why));
+    if (consumer().is_run())
+        return done(failure_with(make_error_code(asio::error::invalid_argument),
+                                 "the consumer has a handler already: open another consumer"));
+    consumer().run_by(weak_from_this());
+    if (const auto refusal = set_up_run(consumer(), options_.concurrency, handler_.batching()))
+        return done(refusal);
+    failed_->set_demand(demand_of(options_.concurrency, handler_.batching()));
     operation_ = operation;
     done_ = std::move(done);
-    consumer().run_by(weak_from_this());
     if (handler_.replies())
         reply_to_failed_calls();
-    if (!consumer().prefetches(options_.concurrency)) // a refusal ends the consumer
-        consumer().set_prefetch(raised_prefetch(), 0, [](const failure&) {});
     loops_left_ = options_.concurrency;
     consumer().queue().push([self = shared_from_this()] { // no handler runs inside `run`
         const strand& home = self->consumer().get_strand();
@@ -68,47 +54,65 @@ void handler_pool::start(operation_id operation, close_callback done) {
     });
 }
 
-/// Ends with the exception of `wait_next`.
+/// Ends with the exception of `wait_next` or `wait_batch`.
 asio::awaitable<void> handler_pool::loop(place& mine) {
     const auto cancellation = co_await asio::this_coro::cancellation_state;
     mine.coroutine = cancellation.slot();
-    delivery task;
-    for (bool is_retry = false; !result_;) {
-        if (!std::exchange(is_retry, false)) {
-            task = {}; // so that it is not kept while the loop waits
-            task = co_await wait_next(from_.core());
+    std::vector<delivery> batch; // stays filled for a retry in place
+    while (!result_) {
+        if (batch.empty() && handler_.batching()) {
+            batch = co_await wait_batch(from_.core());
+        } else if (batch.empty()) {
+            auto task = co_await wait_next(from_.core());
+            batch.push_back(std::move(task));
         }
-        mine.task = task.id();
-        bool has_started = may_start(task) && !failed_->must_return(task);
+        keep_startable(batch);
+        if (batch.empty())
+            continue;
+        mine.task = batch.front().id();
+        bool has_started = true;
         response answer;
         std::exception_ptr thrown;
         try {
             mine.is_cancellable = !handler_.executor();
-            if (has_started && handler_.executor())
-                has_started = co_await remote_->call(mine.number, task, answer);
-            else if (has_started)
-                co_await handler_(task, answer);
+            if (handler_.executor())
+                has_started = co_await remote_->call(mine.number, batch, answer);
+            else
+                co_await handler_(batch, answer);
         } catch (...) {
             thrown = std::current_exception();
         }
         mine.is_cancellable = false;
         if (thrown) {
             if (!result_)
-                is_retry = co_await on_thrown(mine, task, thrown);
+                co_await on_thrown(mine, batch, thrown);
             continue;
         }
-        mine.has_failed = false;
-        if (has_started)
-            failed_->on_success(task, task.redelivered());
         if (!has_started)
-            consumer().give_back(task);
-        else if (!handler_.replies())
-            acknowledge(task);
-        else if (answer.body.size() <= accepted_reply_size_)
-            reply(task, std::move(answer));
-        else
-            co_await reply_on_side_channel(mine, task, answer);
+            continue;
+        mine.has_failed = false;
+        if (handler_.replies()) {
+            const delivery& request = batch.front();
+            failed_->on_success(request, request.redelivered());
+            if (answer.body.size() <= accepted_reply_size_)
+                reply(request, std::move(answer));
+            else
+                co_await reply_on_side_channel(mine, request, answer);
+        } else {
+            failed_->acknowledge(batch);
+        }
+        batch.clear();
     }
+}
+
+/// Gives back the deliveries for which no handler may start.
+void handler_pool::keep_startable(std::vector<delivery>& batch) {
+    std::erase_if(batch, [this](const delivery& task) {
+        if (may_start(task) && !failed_->must_return(task))
+            return false;
+        failed_->give_back(task);
+        return true;
+    });
 }
 
 bool handler_pool::may_start(delivery_id task) const {
@@ -180,6 +184,8 @@ void handler_pool::begin_drain() {
     });
     wake_places();
     return_unstarted();
+    if (handler_.batching()) // the partial batch need not wait for the broker's cancel-ok
+        consumer().batches().serve_waiters();
     drain_timer_.expires_at(deadline_after(options_.drain_timeout));
     drain_timer_.async_wait([self = shared_from_this()](std::error_code stopped) {
         if (!stopped && self->loops_left_ != 0)

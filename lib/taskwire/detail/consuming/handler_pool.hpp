@@ -3,6 +3,7 @@
 #include <deque>
 #include <memory>
 #include <string>
+#include <vector>
 
 #include <asio/cancellation_signal.hpp>
 #include <asio/steady_timer.hpp>
@@ -18,7 +19,7 @@ namespace taskwire::detail {
 /// Was the consumer cancelled or closed on this side, or its connection?
 bool is_orderly(const failure& end, const channel_core& channel);
 
-/// One `consumer::run`: loops that each take a delivery, call the handler and settle.
+/// One `consumer::run`: loops that each take a delivery or a batch, call the handler and settle.
 ///
 /// They end when the consumer has ended and nothing is left to take; then the channel is closed.
 /// *Lifetimes*: kept alive by its loops; it keeps the consumer open.
@@ -55,10 +56,9 @@ class handler_pool : public std::enable_shared_from_this<handler_pool> {
 
     // handler_pool.cpp: the loops and their end
     consumer_core& consumer() const { return *from_.core(); }
-    const char* refusal() const;
-    std::uint16_t raised_prefetch() const;
     asio::awaitable<void> loop(place& mine);
     bool may_start(delivery_id task) const;
+    void keep_startable(std::vector<delivery>& batch);
     bool returns_unstarted() const;
     void return_unstarted();
     void wake_places();
@@ -71,7 +71,8 @@ class handler_pool : public std::enable_shared_from_this<handler_pool> {
 
     // handler_pool_settling.cpp: what becomes of a delivery
     bool acknowledge(const delivery& task);
-    asio::awaitable<bool> on_thrown(place& mine, const delivery& task, std::exception_ptr thrown);
+    asio::awaitable<void> on_thrown(place& mine, std::vector<delivery>& batch,
+                                    std::exception_ptr thrown);
     bool settles_before_reply(const delivery& task) const;
     template <class Settle>
     void reply_and_settle(const delivery& task, response answer, const Settle& settle);

@@ -47,15 +47,15 @@ bool handler_pool::acknowledge(const delivery& task) {
     return false;
 }
 
-/// True if the handler gets the same delivery again.
-asio::awaitable<bool> handler_pool::on_thrown(place& mine, const delivery& task,
+/// Leaves those deliveries in `batch` that the handler gets again.
+asio::awaitable<void> handler_pool::on_thrown(place& mine, std::vector<delivery>& batch,
                                               std::exception_ptr thrown) {
     const handler_failure fault{thrown};
     if (const auto line = failed_->report(fault); !line.empty())
         print_to_stderr(line);
     const bool has_failed_before = std::exchange(mine.has_failed, true);
     const auto start = [&](consumer_core&, operation_id operation, auto done) {
-        failed_->settle(task.clone(), fault, has_failed_before, operation, std::move(done));
+        failed_->settle(batch, fault, has_failed_before, operation, std::move(done));
     };
     mine.is_cancellable = true;
     auto settling = initiate<next_step>(from_.core(), asio::use_awaitable, start);
@@ -67,7 +67,7 @@ asio::awaitable<bool> handler_pool::on_thrown(place& mine, const delivery& task,
         mine.pause.expires_at(step.pause_end);
         co_await mine.pause.async_wait(asio::redirect_error(asio::use_awaitable, cut_short));
     }
-    co_return step.retries && failed_->may_retry(task);
+    failed_->keep_retries(batch, step);
 }
 
 // --- replies

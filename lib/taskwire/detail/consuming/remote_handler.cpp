@@ -31,17 +31,18 @@ void remote_handler::abandon() {
     const auto dropped = std::exchange(waiting_loops_, {});
 }
 
-asio::awaitable<bool> remote_handler::call(std::size_t loop, delivery& task, response& answer) {
+asio::awaitable<bool> remote_handler::call(std::size_t loop, std::vector<delivery>& batch,
+                                           response& answer) {
     auto& shared = calls_->at(loop);
     home_.push(
         [calls = calls_] { calls->start_jobs(); }); // after the other loops have queued theirs
-    shared.task = std::move(task);
+    shared.batch = std::move(batch);
     calls_->push(loop);
     const auto suspend = [this, loop](auto resume) { waiting_loops_[loop] = std::move(resume); };
     co_await asio::async_initiate<decltype(asio::use_awaitable), void()>(suspend,
                                                                          asio::use_awaitable);
     auto ended = std::exchange(shared, {});
-    task = std::move(ended.task);
+    batch = std::move(ended.batch);
     answer = std::move(ended.answer);
     if (ended.thrown)
         std::rethrow_exception(ended.thrown);
@@ -51,8 +52,9 @@ asio::awaitable<bool> remote_handler::call(std::size_t loop, delivery& task, res
 /// Acknowledgements are merged only in the order of their tags.
 void remote_handler::resume_loops() {
     calls_->take_ended(ended_);
-    std::ranges::sort(ended_, {},
-                      [this](std::size_t loop) { return calls_->at(loop).task.delivery_tag(); });
+    std::ranges::sort(ended_, {}, [this](std::size_t loop) {
+        return calls_->at(loop).batch.front().delivery_tag();
+    });
     for (const auto loop : ended_)
         waiting_loops_[loop]();
 }

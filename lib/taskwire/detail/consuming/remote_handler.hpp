@@ -30,7 +30,7 @@ class remote_handler : public std::enable_shared_from_this<remote_handler> {
 
     /// False if the call was withdrawn.
     /// *Errors*: throws what the handler has thrown.
-    asio::awaitable<bool> call(std::size_t loop, delivery& task, response& answer);
+    asio::awaitable<bool> call(std::size_t loop, std::vector<delivery>& batch, response& answer);
     /// Ends the loop's call if it still waits for a thread.
     void withdraw(std::size_t loop) { calls_->withdraw(loop); }
     /// Cancels the loop's call if it is a running coroutine.

@@ -73,7 +73,7 @@ void requeue_schedule::hold(delivery_id message, time_point due) {
 void requeue_schedule::renew_prefetch_if_used_up() {
     const auto used = std::ranges::count(deferred_, true, &deferred_delivery::uses_prefetch);
     const auto prefetch = consumer_->options().prefetch_count;
-    const bool leaves_handlers_idle = prefetch != 0 && prefetch - used < options_.concurrency;
+    const bool leaves_handlers_idle = prefetch != 0 && prefetch - used < demand_;
     if (!leaves_handlers_idle || consumer_->has_ready() || !consumer_->may_overlap())
         return;
     for (auto& each : deferred_)

@@ -23,7 +23,8 @@ class requeue_schedule : public std::enable_shared_from_this<requeue_schedule> {
     requeue_schedule(std::shared_ptr<consumer_core> consumer, const run_options& options)
         : consumer_(std::move(consumer)), options_(options), timer_(consumer_->get_strand()) {}
 
-    void set_concurrency(std::uint16_t count) { options_.concurrency = count; }
+    /// The number of deliveries that keeps all handlers busy.
+    void set_demand(std::uint16_t count) { demand_ = count; }
 
     /// Call it for each failure. True if the attempt was an early retry.
     bool count_early_retry(bool is_redelivered);
@@ -66,6 +67,7 @@ class requeue_schedule : public std::enable_shared_from_this<requeue_schedule> {
 
     std::shared_ptr<consumer_core> consumer_;
     run_options options_;
+    std::uint16_t demand_ = options_.concurrency;
     std::multimap<time_point, delivery_id> paused_; ///< by the time of their requeue
     std::vector<deferred_delivery> deferred_;
     std::set<delivery_id, delivery_order> held_; ///< of both kinds

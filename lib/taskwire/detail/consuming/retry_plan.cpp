@@ -8,6 +8,7 @@
 namespace taskwire::detail {
 namespace {
 
+constexpr int batch_attempts_max = 3;
 constexpr std::array pause_factors{1, 1, 1, 1, 1, 8, 16, 32, 50};
 constexpr std::chrono::milliseconds pause_unit_max{1'000};
 constexpr std::chrono::milliseconds default_consumer_timeout = std::chrono::minutes{30};
@@ -56,6 +57,11 @@ failure_action plan_failure(const run_options& options, const failure_facts& fac
     return facts.is_stream || facts.needs_order || facts.cannot_requeue
                ? failure_action::retry_in_place
                : failure_action::requeue;
+}
+
+/// Redeliveries may have failed before, so one of them is the likely cause.
+bool splits_batch(int failure_count, bool is_permanent, bool is_redelivered) {
+    return is_permanent || is_redelivered || failure_count >= batch_attempts_max;
 }
 
 duration grown_pause(const run_options& options, std::uint64_t earlier_count) {

@@ -34,6 +34,9 @@ enum class failure_action : std::uint8_t {
 
 failure_action plan_failure(const run_options& options, const failure_facts& facts);
 
+/// True if the messages of a failed batch are now tried singly, and false for a retry in place.
+bool splits_batch(int failure_count, bool is_permanent, bool is_redelivered);
+
 /// The pause after a message's failure, if it has failed `earlier_count` times before. It grows, so
 /// that the 20 requeues that RabbitMQ 4 allows take over ten minutes with a `requeue_pause` of one
 /// second or more. A shorter one shortens all pauses in proportion.

@@ -49,9 +49,9 @@ void loop_consumers::call_and_catch(entry& consumer, delivery&& message) {
 void loop_consumers::on_thrown(entry& consumer, delivery message, const handler_failure& thrown) {
     if (!consumer.failed->report(thrown).empty())
         consumer.program.on_exception(thrown.to_failure());
-    auto failed = message.clone();
+    const auto failed = message.clone();
     consumer.failed->settle(
-        std::move(failed), thrown, false, 0,
+        {&failed, 1}, thrown, false, 0,
         [this, &consumer, message = std::move(message)](const failure&, next_step&& step) mutable {
             if (step.retries)
                 pause(consumer, std::move(message), step.pause_end);

@@ -120,8 +120,11 @@ class run_program : public consumer_program {
     void start(std::string_view queue, const consumer_options& options) {
         consumer_program::start(queue, options);
         gate_.emplace(consumer_.get_executor(), asio::steady_timer::time_point::max());
-        run_ = consumer_.run([this](const delivery& message) { return handle(message); },
-                             life_.handler, use_future);
+        const auto on_batch = [this](std::span<const delivery> batch) { return handle(batch); };
+        const auto on_message = [this](const delivery& message) { return handle({&message, 1}); };
+        run_ = life_.batching
+                   ? consumer_.run_batches(on_batch, *life_.batching, life_.handler, use_future)
+                   : consumer_.run(on_message, life_.handler, use_future);
     }
 
     std::optional<receipt> receive(reaction response, std::chrono::milliseconds timeout) {
@@ -171,21 +174,22 @@ class run_program : public consumer_program {
         return std::exchange(permit_, std::nullopt);
     }
 
-    asio::awaitable<void> handle(const delivery& message) {
-        const auto arrival = record_arrival(log_, event_kind::delivered, message);
+    asio::awaitable<void> handle(std::span<const delivery> batch) {
+        const auto arrivals = record_call(log_, batch);
         if (life_.handler_time != 0ms) {
             asio::steady_timer work{gate_->get_executor(), life_.handler_time};
             co_await work.async_wait(asio::use_awaitable);
         }
-        auto response = take_permit(arrival);
+        auto response = take_permit(arrivals.front());
         while (!response) {
             std::error_code wake_up;
             co_await gate_->async_wait(asio::redirect_error(asio::use_awaitable, wake_up));
-            response = take_permit(arrival);
+            response = take_permit(arrivals.front());
         }
-        fail_if_planned(log_, arrival, *response);
-        log_.add({phase_ == phase::closing ? event_kind::overtaken : event_kind::finished,
-                  arrival.message});
+        fail_if_planned(log_, arrivals, *response);
+        for (const auto& arrival : arrivals)
+            log_.add({phase_ == phase::closing ? event_kind::overtaken : event_kind::finished,
+                      arrival.message});
     }
 
     std::shared_future<void> run_;

@@ -107,7 +107,11 @@ class blocking_run_program : public synchronous_program {
         auto options = life_.handler;
         options.concurrency = 1;
         try {
-            consumer_.run([this](const delivery& message) { handle(message); }, options);
+            if (life_.batching)
+                consumer_.run_batches([this](std::span<const delivery> batch) { handle(batch); },
+                                      *life_.batching, options);
+            else
+                consumer_.run([this](const delivery& message) { handle({&message, 1}); }, options);
         } catch (const std::exception& fault) {
             log_.add_error(fault.what());
         }
@@ -120,16 +124,17 @@ class blocking_run_program : public synchronous_program {
         changed_.notify_all();
     }
 
-    void handle(const delivery& message) {
-        const auto arrival = record_arrival(log_, event_kind::delivered, message);
+    void handle(std::span<const delivery> batch) {
+        const auto arrivals = record_call(log_, batch);
         std::this_thread::sleep_for(life_.handler_time);
         std::unique_lock lock{mutex_};
         changed_.wait(lock, [this] { return permit_ || is_stopping_; });
-        handled_ = arrival;
+        handled_ = arrivals.front();
         changed_.notify_all();
-        fail_if_planned(log_, arrival,
+        fail_if_planned(log_, arrivals,
                         std::exchange(permit_, std::nullopt).value_or(reaction::finish));
-        log_.add({event_kind::finished, arrival.message});
+        for (const auto& arrival : arrivals)
+            log_.add({event_kind::finished, arrival.message});
     }
 
     std::mutex mutex_;

@@ -38,7 +38,8 @@ struct event {
     bool is_redelivered = false;
     delivery_id id{};
     bool is_from_get = false;
-    int attempt = 1;           ///< how often the program has got this delivery
+    bool is_in_batch = false; ///< of more than one delivery
+    int attempt = 1; ///< how often the program has got this delivery alone, or else in a batch
     bool is_permanent = false; ///< the exception is a `permanent_error`
     std::chrono::steady_clock::time_point time{};
 
@@ -99,8 +100,9 @@ class journal {
         if (has_crashed_ && entry.kind != event_kind::read)
             return entry;
         if (entry.kind == event_kind::delivered) {
-            entry.attempt = ++call_counts_[{entry.id.channel.epoch, entry.id.delivery_tag}];
-            if (entry.attempt > 1)
+            auto& counts = call_counts_[{entry.id.channel.epoch, entry.id.delivery_tag}];
+            entry.attempt = ++(entry.is_in_batch ? counts.in_batch : counts.alone);
+            if (counts.in_batch + counts.alone > 1)
                 entry.kind = event_kind::retried;
         }
         if (entry.kind == event_kind::delivered || entry.kind == event_kind::read)
@@ -128,10 +130,16 @@ class journal {
     }
 
   private:
+    struct call_count {
+        int in_batch = 0;
+        int alone = 0;
+    };
+
     std::mutex mutex_;
     history history_;
     std::set<int> seen_;
-    std::map<std::pair<std::uint64_t, std::uint64_t>, int> call_counts_; ///< by epoch and tag
+    std::map<std::pair<std::uint64_t, std::uint64_t>, call_count>
+        call_counts_; ///< by epoch and tag
     bool has_crashed_ = false;
 };
 
@@ -139,10 +147,10 @@ class journal {
 using receipt = event;
 
 inline receipt record_arrival(journal& log, event_kind kind, const delivery& message,
-                              bool is_from_get = false) {
+                              bool is_from_get = false, bool is_in_batch = false) {
     return log.add({kind, std::stoi(std::string{message.body()}),
                     static_cast<int>(message.delivery_count()), message.redelivered(), message.id(),
-                    is_from_get});
+                    is_from_get, is_in_batch});
 }
 
 } // namespace taskwire::test::lives

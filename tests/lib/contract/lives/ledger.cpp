@@ -457,8 +457,9 @@ std::vector<finding> judge(const plan& life, const history& past) {
                                &ledger::stream_has_no_repeat, &ledger::abandoned_are_moved})
         if (auto result = (books.*promise)())
             findings.push_back(std::move(*result));
-    for (const auto promise : {retries_pause, retries_follow_the_options, retries_keep_order,
-                               last_attempts_are_hidden, copies_have_a_reason})
+    for (const auto promise :
+         {retries_pause, retries_follow_the_options, batches_follow_the_options, retries_keep_order,
+          last_attempts_are_hidden, copies_have_a_reason})
         if (auto result = promise(life, past))
             findings.push_back(std::move(*result));
     return findings;

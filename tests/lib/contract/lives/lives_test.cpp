@@ -19,7 +19,7 @@
 namespace taskwire::test::lives {
 namespace {
 
-constexpr std::uint64_t fixed_seed_count = 48;
+constexpr std::uint64_t fixed_seed_count = seed_block_size + 16;
 constexpr std::uint64_t fresh_seed_count = 6;
 constexpr std::uint64_t long_seed_count = 2000;
 /// A life mostly waits.

@@ -97,7 +97,7 @@ class loop_program {
         if (permit_)
             handled_ = arrival;
         const auto response = std::exchange(permit_, std::nullopt).value_or(reaction::finish);
-        fail_if_planned(log_, arrival, response);
+        fail_if_planned(log_, {arrival}, response);
         if (response == reaction::finish) {
             log_.add({event_kind::finished, arrival.message});
             ack(arrival);

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <array>
-#include <ostream>
 #include <random>
 #include <string_view>
 #include <utility>
@@ -398,49 +397,13 @@ void make_slow_transaction(dice& random, plan& life) {
                   {operation::commit}};
 }
 
-template <class Enum>
-std::string_view name_in(std::initializer_list<std::string_view> names, Enum value) {
-    return names.begin()[static_cast<std::size_t>(value)];
-}
-
-void print_queue(std::ostream& output, const queue_plan& queue) {
-    output << name_in({"classic", "quorum", "stream"}, queue.kind)
-           << (queue.is_declared ? ", declared" : ", undeclared")
-           << (queue.has_single_active_consumer ? ", single active consumer" : "")
-           << name_in({"", ", idle second consumer", ", busy second consumer"},
-                      queue.second_consumer)
-           << name_in({"", ", timeout in the declaration", ", timeout as a consumer argument"},
-                      queue.timeout)
-           << (queue.has_dead_letter_queue ? ", dead-letter queue" : "")
-           << (queue.has_copied_count ? ", copied count" : "")
-           << (queue.has_producer ? ", producer" : "") << ", backlog " << queue.backlog;
-    if (queue.delivery_limit)
-        output << ", delivery limit " << *queue.delivery_limit;
-    if (queue.spent_attempts != 0)
-        output << ", spent attempts " << queue.spent_attempts;
-    if (queue.source_limit)
-        output << ", dead letters of a limit of " << *queue.source_limit;
-    if (queue.fresh_count != 0)
-        output << ", fresh messages " << queue.fresh_count;
-}
-
-void print_program(std::ostream& output, const plan& life) {
-    output << name_in({"asio", "run", "blocking", "loop", "channel", "blocking run"},
-                      life.interface)
-           << name_in({"", ", the consumer does not save", ", the client does not save"},
-                      life.saving)
-           << (life.merges_acks ? "" : ", no merge_acks")
-           << (life.is_transactional ? ", transactional" : "");
-    if (has_consumer(life))
-        output << ", prefetch " << life.consumer.prefetch_count << ", " << life.consumer.on_close
-               << ", ack_delay " << life.consumer.ack_delay.count() << " ms";
-    if (has_handler(life))
-        output << ", " << life.handler.on_throw << " after " << life.handler.requeue_pause.count()
-               << " ms, attempts_max " << life.handler.attempts_max;
-    if (life.is_run())
-        output << ", deferred_count_max " << life.handler.deferred_count_max << ", "
-               << life.handler.on_drain << ", concurrency " << life.handler.concurrency
-               << ", handler time " << life.handler_time.count() << " ms";
+/// The prefetch covers the batches, so that `run_batches` does not subscribe again.
+void draw_batching(dice& random, plan& life) {
+    const int room = life.consumer.prefetch_count / life.handler.concurrency;
+    if (life.is_run() && room > 1)
+        life.batching = {
+            .size_max = static_cast<std::uint16_t>(random.between(2, std::min(room, 40))),
+            .wait_max = std::chrono::milliseconds{random.pick<int>({{0, 1}, {3, 2}, {25, 1}})}};
 }
 
 } // namespace
@@ -461,6 +424,9 @@ plan draw_plan(std::uint64_t seed) {
                                        {api::loop, 3},
                                        {api::channel, 2},
                                        {api::blocking_run, 2}});
+    const bool is_about_batches = (seed - 1) / seed_block_size % 4 == 1;
+    if (is_about_batches)
+        life.interface = random.chance(50) ? api::run : api::blocking_run;
     life.queue = draw_queue(random, has_consumer(life));
     draw_options(random, life);
     // Chance alone rarely gives these shapes, and any few dozen seeds should contain them all.
@@ -485,30 +451,15 @@ plan draw_plan(std::uint64_t seed) {
     if (life.merges_acks)
         life.consumer.ack_delay =
             std::chrono::milliseconds{random.pick<int>({{0, 2}, {1, 1}, {30, 1}})};
+    if (is_about_batches)
+        draw_batching(random, life);
     life.consumer.save_at_delivery_limit = life.saving != opt_out::consumer;
     life.reads_counters = life.reads_counters || life.has_wiretap();
     return life;
 }
 
-std::ostream& operator<<(std::ostream& output, const plan& life) {
-    output << "  program: ";
-    print_program(output, life);
-    output << "\n  queue: ";
-    print_queue(output, life.queue);
-    output << "\n  steps: ";
-    for (const auto& [kind, count, order] : life.steps) {
-        output << row_of(kind).name;
-        if (count != 0)
-            output << ' ' << count;
-        if (kind >= operation::ack && kind <= operation::reject_discard)
-            output << name_in({"", " newest first", " every other"}, order);
-        output << ", ";
-    }
-    return output << (life.reads_counters ? "read_counters, " : "")
-                  << name_in(
-                         {"close the consumer", "close the client", "destroy", "drain", "crash"},
-                         life.end)
-                  << '\n';
+std::string_view name_of(operation kind) {
+    return row_of(kind).name;
 }
 
 } // namespace taskwire::test::lives

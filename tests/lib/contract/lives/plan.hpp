@@ -5,6 +5,7 @@
 #include <initializer_list>
 #include <iosfwd>
 #include <optional>
+#include <string_view>
 #include <vector>
 
 #include <taskwire/consumer_options.hpp>
@@ -87,6 +88,8 @@ enum class ending {
 /// Where the program sets `save_at_delivery_limit` to false.
 enum class opt_out { none, consumer, connection };
 
+/// Seeds come in blocks of this size, and every fourth block is about batches.
+inline constexpr std::uint64_t seed_block_size = 48;
 inline constexpr std::chrono::seconds short_consumer_timeout{6};
 /// The delivery limit of a quorum queue from RabbitMQ 4.0 on.
 inline constexpr int default_limit = 20;
@@ -122,6 +125,7 @@ struct plan {
     queue_plan queue{};
     consumer_options consumer{};
     run_options handler{};
+    std::optional<batch_options> batching{};   ///< if set, `run` is `run_batches`
     std::chrono::milliseconds handler_time{0}; ///< of each call by `run`
     opt_out saving = opt_out::none;
     bool merges_acks = true;
@@ -144,6 +148,7 @@ struct plan {
 /// The same seed gives the same plan, on every platform and for every broker.
 plan draw_plan(std::uint64_t seed);
 
+std::string_view name_of(operation kind);
 std::ostream& operator<<(std::ostream& output, const plan& life);
 
 } // namespace taskwire::test::lives

@@ -1,8 +1,10 @@
 #pragma once
 
 #include <optional>
+#include <span>
 #include <stdexcept>
 #include <string>
+#include <vector>
 
 #include <lib/client.hpp>
 
@@ -16,14 +18,25 @@ namespace taskwire::test::lives {
 /// What the program does with a delivery when it arrives.
 enum class reaction { hold, finish, fail, fail_permanently };
 
+inline std::vector<receipt> record_call(journal& log, std::span<const delivery> batch) {
+    std::vector<receipt> arrivals;
+    for (const auto& message : batch)
+        arrivals.push_back(record_arrival(log, event_kind::delivered, message,
+                                          /*is_from_get=*/false, batch.size() > 1));
+    return arrivals;
+}
+
 /// Throws if the handler is to fail.
-inline void fail_if_planned(journal& log, receipt arrival, reaction response) {
+inline void fail_if_planned(journal& log, const std::vector<receipt>& arrivals, reaction response) {
     if (response != reaction::fail && response != reaction::fail_permanently)
         return;
-    arrival.kind = event_kind::thrown;
-    arrival.is_permanent = response == reaction::fail_permanently;
-    log.add(arrival);
-    if (arrival.is_permanent)
+    const bool is_permanent = response == reaction::fail_permanently;
+    for (auto arrival : arrivals) {
+        arrival.kind = event_kind::thrown;
+        arrival.is_permanent = is_permanent;
+        log.add(arrival);
+    }
+    if (is_permanent)
         throw permanent_error{"the handler gives up, as planned"};
     throw std::runtime_error{"the handler fails, as planned"};
 }

@@ -13,10 +13,17 @@ bool has_thrown(const history& past) {
     return std::ranges::count(past.events, event_kind::thrown, &event::kind) != 0;
 }
 
+bool splits_batch(const event& exception) {
+    return exception.is_permanent || exception.is_redelivered || exception.attempt == 3;
+}
+
 /// The least multiple of `requeue_pause`. Only retries in place count, because the grown pause of a
-/// requeue includes its time in the prefetch. A consumer timeout shortens any grown pause.
+/// requeue includes its time in the prefetch. A consumer timeout shortens any grown pause. The
+/// messages of a batch that is split are tried at once.
 int pause_factor(const plan& life, const event& exception) {
     constexpr std::array factors{1, 1, 1, 1, 1, 8, 16, 32, 50};
+    if (exception.is_in_batch)
+        return splits_batch(exception) ? 0 : 1;
     if (life.queue.timeout != timeout_source::none)
         return 1;
     return factors[std::min(static_cast<std::size_t>(exception.attempt), factors.size()) - 1];
@@ -81,6 +88,24 @@ std::optional<finding> retries_follow_the_options(const plan& life, const histor
                    list_of("retried otherwise", wrong)};
 }
 
+std::optional<finding> batches_follow_the_options(const plan& life, const history& past) {
+    if (!life.batching)
+        return {};
+    std::map<int, event> exceptions;
+    std::vector<int> wrong;
+    for (const auto& entry : past.events) {
+        if (entry.kind == event_kind::thrown)
+            exceptions[entry.message] = entry;
+        if (entry.kind == event_kind::retried) {
+            const event& exception = exceptions.at(entry.message);
+            if (entry.is_in_batch != (exception.is_in_batch && !splits_batch(exception)))
+                wrong.push_back(entry.message);
+        }
+    }
+    return finding{"a failed batch is retried twice, or split at once if it must be",
+                   list_of("retried otherwise", wrong)};
+}
+
 /// Concurrent handlers have no order. After a stop, only an order that matters holds the others up.
 std::optional<finding> retries_keep_order(const plan& life, const history& past) {
     const bool is_concurrent = life.is_run() && life.handler.concurrency > 1;
@@ -90,16 +115,16 @@ std::optional<finding> retries_keep_order(const plan& life, const history& past)
     const bool may_time_out = life.queue.timeout != timeout_source::none;
     if (may_time_out && (life.queue.source_limit || !manual.orders_retries()))
         return {};
-    std::optional<int> failed;
+    std::map<std::uint64_t, int> failed; // by delivery tag
     std::vector<int> overtaken;
     for (const auto& entry : past.events) {
         if (entry.kind == event_kind::disconnected ||
             (entry.kind == event_kind::stopping && !manual.orders_retries()))
             break;
         if (entry.kind == event_kind::thrown && manual.fate_after(entry) == fate::retried)
-            failed = entry.message;
-        else if (entry.is_call() &&
-                 std::exchange(failed, std::nullopt).value_or(entry.message) != entry.message)
+            failed[entry.id.delivery_tag] = entry.message;
+        else if (entry.is_call() && !failed.empty() &&
+                 failed.extract(failed.begin()).mapped() != entry.message)
             overtaken.push_back(entry.message);
     }
     return finding{"no message overtakes one that is retried in place",

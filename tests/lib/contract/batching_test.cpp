@@ -1,0 +1,226 @@
+#include <stdexcept>
+
+#include "services.hpp"
+#include "watched_queue.hpp"
+
+/// `run_batches`, which a loop_client does not have.
+namespace taskwire::test {
+namespace {
+
+constexpr auto endless = std::chrono::milliseconds::max();
+
+/// A handler that records each batch as its bodies, such as "a b c".
+batch_handler recording(journal& calls) {
+    return [&calls](std::span<const delivery> batch) {
+        std::string bodies;
+        for (const auto& row : batch)
+            bodies.append(bodies.empty() ? "" : " ").append(row.body());
+        calls.add(bodies);
+    };
+}
+
+/// The same, but it throws for every batch with the message "bad".
+template <class Exception = std::runtime_error>
+batch_handler refusing_bad_rows(journal& calls) {
+    return [record = recording(calls)](std::span<const delivery> batch) {
+        record(batch);
+        if (std::ranges::count(batch, "bad", &delivery::body) != 0)
+            throw Exception{"a row violates a constraint"};
+    };
+}
+
+/// A client has no event for a delivery that no handler has seen.
+template <class Service>
+void await_deliveries(Service& program, std::uint64_t count) {
+    const auto deadline = std::chrono::steady_clock::now() + patience;
+    while (program.received_count() < count)
+        REQUIRE(std::chrono::steady_clock::now() < deadline);
+}
+
+TEST_SUITE("contract") {
+    TEST_CASE_TEMPLATE("full batches do not wait, and the prefetch is raised for them", Service,
+                       asio_service, blocking_service) {
+        for (const bool no_ack : {false, true}) {
+            watched_queue rows;
+            rows.fill(rows.queue, {"0", "1", "2", "3", "4", "5"});
+            journal calls;
+            Service program{rows.program_options(), {}};
+            program.start_batches(rows.queue, {.no_ack = no_ack},
+                                  {.size_max = 3, .wait_max = endless}, recording(calls));
+            CHECK(calls.await(2) == texts{"0 1 2", "3 4 5"});
+            program.stop();
+            CHECK(rows.drain(rows.queue).empty());
+        }
+    }
+
+    TEST_CASE_TEMPLATE("a partial batch is handed over after wait_max", Service, asio_service,
+                       blocking_service) {
+        watched_queue rows;
+        journal calls;
+        Service program{rows.program_options(), {}};
+        program.start_batches(rows.queue, {.prefetch_count = 100}, {.wait_max = 50ms},
+                              recording(calls));
+        for (std::size_t count = 1; count <= 2; ++count) {
+            const auto start = std::chrono::steady_clock::now();
+            rows.fill(rows.queue, {"row"});
+            CHECK(calls.await(count).back() == "row");
+            CHECK(std::chrono::steady_clock::now() - start >= 40ms); // arrivals have a coarse time
+        }
+        program.stop();
+    }
+
+    TEST_CASE_TEMPLATE("a stop hands over the partial batch", Service, asio_service,
+                       blocking_service) {
+        watched_queue rows;
+        rows.fill(rows.queue, {"0", "1", "2", "3", "4"});
+        journal calls;
+        Service program{rows.program_options(), {}};
+        program.start_batches(rows.queue, {.prefetch_count = 3},
+                              {.size_max = 3, .wait_max = endless}, recording(calls));
+        await_deliveries(program, 5);
+        program.stop();
+        CHECK(calls.await(2) == texts{"0 1 2", "3 4"});
+        CHECK(rows.drain(rows.queue).empty());
+    }
+
+    TEST_CASE_TEMPLATE("a batch that throws is retried in place", Service, asio_service,
+                       blocking_service) {
+        watched_queue rows;
+        rows.fill(rows.queue, {"0", "1", "2", "3"});
+        journal calls;
+        Service program{rows.program_options(), {.requeue_pause = 1ms, .attempts_max = 1}};
+        program.start_batches(
+            rows.queue, {.prefetch_count = 4}, {.size_max = 2, .wait_max = endless},
+            [record = recording(calls), count = 0](std::span<const delivery> batch) mutable {
+                record(batch);
+                CHECK_FALSE(batch.front().redelivered());
+                if (++count <= 2)
+                    throw std::runtime_error{"the database is down"};
+            });
+        CHECK(calls.await(4) == texts{"0 1", "0 1", "0 1", "2 3"});
+        program.stop();
+        CHECK(rows.drain(rows.queue).empty());
+    }
+
+    TEST_CASE_TEMPLATE("after three failures, the messages of a batch have their own attempts",
+                       Service, asio_service, blocking_service) {
+        watched_queue rows;
+        rows.fill(rows.queue, {"0", "bad", "2", "3", "4", "5"});
+        journal calls;
+        {
+            Service program{rows.program_options(), {.requeue_pause = 1ms, .attempts_max = 2}};
+            program.start_batches(rows.queue, {.prefetch_count = 6},
+                                  {.size_max = 3, .wait_max = endless}, refusing_bad_rows(calls));
+            CHECK(calls.await(8) ==
+                  texts{"0 bad 2", "0 bad 2", "0 bad 2", "0", "bad", "bad", "2", "3 4 5"});
+            program.stop();
+        }
+        CHECK(rows.take_all(rows.failed, 1) == texts{"bad"});
+        CHECK(rows.drain(rows.queue).empty());
+    }
+
+    TEST_CASE_TEMPLATE("a permanent error splits a batch, and gives up only its cause", Service,
+                       asio_service, blocking_service) {
+        for (const bool no_ack : {false, true}) {
+            watched_queue rows;
+            rows.fill(rows.queue, {"0", "bad", "2"});
+            journal calls;
+            {
+                Service program{rows.program_options(), {.requeue_pause = 1h}};
+                program.start_batches(rows.queue, {.prefetch_count = 3, .no_ack = no_ack},
+                                      {.size_max = 3, .wait_max = endless},
+                                      refusing_bad_rows<permanent_error>(calls));
+                CHECK(calls.await(4) == texts{"0 bad 2", "0", "bad", "2"});
+                program.stop();
+            }
+            CHECK(rows.take_all(rows.failed, 1) == texts{"bad"});
+        }
+    }
+
+    TEST_CASE_TEMPLATE("redeliveries have batches of their own, which split at the first failure",
+                       Service, asio_service, blocking_service) {
+        watched_queue rows;
+        rows.fill_with_requeued(rows.queue, {"0", "bad"}, 1);
+        rows.await_count(rows.queue, 2);
+        rows.fill(rows.queue, {"2", "3", "4"});
+        journal calls;
+        Service program{rows.program_options(), {.requeue_pause = 1h, .attempts_max = 1}};
+        program.start_batches(rows.queue, {.prefetch_count = 5},
+                              {.size_max = 3, .wait_max = endless}, refusing_bad_rows(calls));
+        CHECK(calls.await(4) == texts{"0 bad", "0", "bad", "2 3 4"});
+        program.stop();
+    }
+
+    TEST_CASE_TEMPLATE("at a stop, a failing batch goes back to its queue", Service, asio_service,
+                       blocking_service) {
+        watched_queue rows;
+        rows.fill(rows.queue, {"0", "bad", "2"});
+        journal calls;
+        {
+            Service program{rows.program_options(), {.requeue_pause = 1h}};
+            program.start_batches(rows.queue, {.prefetch_count = 3},
+                                  {.size_max = 3, .wait_max = endless}, refusing_bad_rows(calls));
+            calls.await(1);
+            program.stop();
+        }
+        CHECK(calls.await(1) == texts{"0 bad 2"});
+        CHECK(rows.take_all(rows.queue, 3) == texts{"0", "bad", "2"});
+    }
+
+    TEST_CASE_TEMPLATE("a batch does not wait for deliveries that the consumer has no room for",
+                       Service, asio_service, blocking_service) {
+        watched_queue rows;
+        rows.fill(rows.queue, {"0", "1", "2"});
+        journal calls;
+        Service program{rows.program_options(), {}};
+        program.start_batches(rows.queue, {.prefetch_count = 100, .delivery_count_max = 4},
+                              {.wait_max = endless}, recording(calls));
+        CHECK(calls.await(1) == texts{"0 1 2"});
+        program.stop();
+    }
+
+    TEST_CASE_TEMPLATE("run_batches names the option that it cannot follow", Service, asio_service,
+                       blocking_service) {
+        struct refused_options {
+            consumer_options consuming{};
+            std::uint16_t size_max = 50;
+            std::string_view remedy = "prefetch_count: raise that to 50";
+        };
+        for (const auto& [consuming, size_max, remedy] :
+             {refused_options{.size_max = 0, .remedy = "size_max is 0"},
+              refused_options{.consuming = {.exclusive = true}},
+              refused_options{.consuming = {.on_close = on_close::keep_order}}}) {
+            watched_queue rows{{}};
+            journal calls;
+            Service program{rows.program_options(), {}};
+            program.start_batches(rows.queue, consuming, {.size_max = size_max}, recording(calls));
+            try {
+                program.await_end();
+                FAIL("it has run");
+            } catch (const error& refusal) {
+                const bool has_remedy =
+                    std::string{refusal.what()}.find(remedy) != std::string::npos;
+                CHECK_MESSAGE(has_remedy, refusal.what());
+            }
+        }
+    }
+
+    TEST_CASE("a batch does not wait for deliveries that the prefetch does not allow") {
+        watched_queue rows;
+        rows.fill(rows.queue, {"0", "1", "2"});
+        const blocking::client client{rows.program_options()};
+        const auto source = client.open_consumer(rows.queue, {.prefetch_count = 3});
+        const auto unsettled = take(source);
+        journal calls;
+        source.run_batches(
+            [&](std::span<const delivery> batch) {
+                recording(calls)(batch);
+                client.request_stop();
+            },
+            {.size_max = 3, .wait_max = endless});
+        CHECK(calls.await(1) == texts{"1 2"});
+    }
+}
+
+} // namespace
+} // namespace taskwire::test
