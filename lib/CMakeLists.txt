@@ -42,6 +42,7 @@ set(client_sources
     taskwire/detail/consuming/handler_pool.cpp
     taskwire/detail/consuming/handler_pool_settling.cpp
     taskwire/detail/consuming/limit_watch.cpp
+    taskwire/detail/consuming/lookahead.cpp
     taskwire/detail/consuming/remote_handler.cpp
     taskwire/detail/consuming/requeue_schedule.cpp
     taskwire/detail/consuming/retry_plan.cpp

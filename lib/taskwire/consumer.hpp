@@ -89,6 +89,7 @@ class consumer : public detail::settling<consumer> {
     /// it completes as soon as the drain has started.
     template <class Token = asio::use_awaitable_t<>>
     auto drain(Token&& token = {}) const {
+        handle_.core()->request_end();
         return detail::initiate<>(handle_.core(), std::forward<Token>(token),
                                   detail::drain_request::with<std::remove_cvref_t<Token>>());
     }
@@ -153,6 +154,7 @@ class consumer : public detail::settling<consumer> {
     asio::awaitable<void> close() const;
     template <class Token = asio::use_awaitable_t<>>
     auto close(Token&& token) const {
+        handle_.core()->request_end();
         return detail::initiate<>(handle_.core(), std::forward<Token>(token),
                                   [](detail::consumer_core& self, detail::operation_id operation,
                                      auto done) { self.close(operation, std::move(done)); });

@@ -12,6 +12,7 @@ if(TARGET taskwire_client)
         fault_test.cpp
         handler_batches_test.cpp
         handler_failure_test.cpp
+        handler_lookahead_test.cpp
         handler_reply_test.cpp
         handler_shutdown_test.cpp
         handler_test.cpp

@@ -1,12 +1,22 @@
 #include <taskwire/detail/consuming/call_queue.hpp>
 
 #include <algorithm>
+#include <iterator>
 #include <stdexcept>
 
 #include <asio/bind_cancellation_slot.hpp>
 #include <asio/co_spawn.hpp>
+#include <asio/defer.hpp>
 
 namespace taskwire::detail {
+namespace {
+
+void move_all(std::vector<delivery>& source, std::vector<delivery>& target) {
+    std::ranges::move(source, std::back_inserter(target));
+    source.clear();
+}
+
+} // namespace
 
 /// If its executor destroys a job before or during a call, the calls that depend on it fail.
 class call_queue::job {
@@ -37,10 +47,15 @@ class call_queue::job {
             } catch (...) {
                 thrown = std::current_exception();
             }
+            const bool yields = !was_quick || now() >= deadline;
+            const auto executor = yields ? handler->executor() : asio::any_io_executor{};
             handler.reset();
-            end_call(std::move(thrown), was_quick);
-            if (!was_quick || now() >= deadline)
-                return;
+            const bool goes_on = end_call(std::move(thrown), was_quick);
+            if (!yields)
+                continue;
+            if (goes_on && queue_->reserve_job()) // unlike `post`, this wakes no other thread
+                asio::defer(executor, job{queue_});
+            return;
         }
     }
 
@@ -88,12 +103,21 @@ class call_queue::job {
         return *queue_->handler_;
     }
 
-    void end_call(std::exception_ptr thrown, bool was_quick = false) {
+    /// True if the call is queued again, with another delivery.
+    bool end_call(std::exception_ptr thrown, bool was_quick = false) {
         is_calling_ = false;
         current().thrown = std::move(thrown);
         std::unique_lock lock{queue_->mutex_};
         queue_->are_calls_quick_ = was_quick;
-        queue_->end(number_, std::move(lock));
+        queue_->callers_[number_].reset();
+        queue_->cancellations_[number_] = nullptr;
+        const bool goes_on = queue_->go_on(current());
+        if (goes_on)
+            queue_->queued_.push_back(number_);
+        else
+            queue_->ended_.push_back(number_);
+        queue_->notify(std::move(lock));
+        return goes_on;
     }
 
     std::shared_ptr<call_queue> queue_;
@@ -142,10 +166,15 @@ void call_queue::post_jobs(const any_handler& handler) {
     }
 }
 
-void call_queue::withdraw(std::size_t number) {
+void call_queue::withdraw_unless(const std::function<bool(delivery_id)>& may_start) {
     std::unique_lock lock{mutex_};
-    if (std::erase(queued_, number) != 0)
-        end(number, std::move(lock));
+    const auto withdrawn = std::ranges::stable_partition(
+        queued_, [&](std::size_t number) { return may_start(calls_[number].batch.front()); });
+    if (withdrawn.empty())
+        return;
+    ended_.insert(ended_.end(), withdrawn.begin(), withdrawn.end());
+    queued_.erase(withdrawn.begin(), withdrawn.end());
+    notify(std::move(lock));
 }
 
 /// The lock keeps the job alive, and so its executor.
@@ -158,11 +187,22 @@ void call_queue::cancel(std::size_t number) {
         });
 }
 
-void call_queue::end(std::size_t number, std::unique_lock<std::mutex> lock) {
-    callers_[number].reset();
-    cancellations_[number] = nullptr;
-    ended_.push_back(number);
-    if (ended_.size() > 1)
+/// Needs the lock.
+bool call_queue::go_on(call& ended) {
+    if (ended.thrown || is_end_requested_ == nullptr)
+        return false;
+    finished_.push_back(std::move(ended.batch.front()));
+    ended.batch.clear();
+    if (lookahead_.empty() || *is_end_requested_)
+        return false;
+    ended.batch.push_back(lookahead_.pop_front());
+    ended.has_started = false;
+    ended.has_gone_on = true;
+    return true;
+}
+
+void call_queue::notify(std::unique_lock<std::mutex> lock) {
+    if (std::exchange(is_notified_, true))
         return;
     lock.unlock();
     const std::lock_guard notifying{notification_mutex_};
@@ -170,10 +210,42 @@ void call_queue::end(std::size_t number, std::unique_lock<std::mutex> lock) {
         on_ended_();
 }
 
-void call_queue::take_ended(std::vector<std::size_t>& numbers) {
+void call_queue::take_ended(std::vector<std::size_t>& numbers, std::vector<delivery>& finished) {
     const std::lock_guard lock{mutex_};
     numbers = ended_;
     ended_.clear();
+    move_all(finished_, finished);
+    is_notified_ = false;
+}
+
+void call_queue::take_finished(std::vector<delivery>& finished) {
+    const std::lock_guard lock{mutex_};
+    move_all(finished_, finished);
+}
+
+void call_queue::use_lookahead(const std::atomic<bool>& is_end_requested) {
+    const std::lock_guard lock{mutex_};
+    is_end_requested_ = &is_end_requested;
+}
+
+std::size_t call_queue::lookahead_size() {
+    const std::lock_guard lock{mutex_};
+    return lookahead_.size();
+}
+
+void call_queue::extend_lookahead(std::vector<delivery>& deliveries) {
+    const std::lock_guard lock{mutex_};
+    for (auto& each : deliveries)
+        lookahead_.push_back(std::move(each));
+    deliveries.clear();
+}
+
+std::vector<delivery> call_queue::take_lookahead() {
+    std::vector<delivery> deliveries;
+    const std::lock_guard lock{mutex_};
+    while (!lookahead_.empty())
+        deliveries.push_back(lookahead_.pop_front());
+    return deliveries;
 }
 
 std::optional<call_queue::caller> call_queue::caller_of(std::size_t number) {
@@ -184,6 +256,7 @@ std::optional<call_queue::caller> call_queue::caller_of(std::size_t number) {
 void call_queue::close() {
     const std::scoped_lock lock{notification_mutex_, mutex_};
     handler_ = nullptr;
+    is_end_requested_ = nullptr;
     queued_.clear();
     on_ended_ = nullptr;
 }

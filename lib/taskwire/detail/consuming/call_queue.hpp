@@ -1,5 +1,6 @@
 #pragma once
 
+#include <atomic>
 #include <deque>
 #include <exception>
 #include <functional>
@@ -12,6 +13,7 @@
 #include <asio/cancellation_signal.hpp>
 
 #include <taskwire/detail/consuming/any_handler.hpp>
+#include <taskwire/proto/ring.hpp>
 
 namespace taskwire::detail {
 
@@ -20,16 +22,20 @@ namespace taskwire::detail {
 /// A *job* on that executor takes the oldest queued call. Waking a thread costs more than a quick
 /// handler, so while calls are quick, one job makes several. Another job is then waiting in the
 /// executor, so that a free thread takes over if a call turns out to be slow.
+///
+/// A call that succeeds goes on with the next delivery of the *lookahead*, if that is in use, and
+/// leaves its own for the strand to acknowledge. So its thread does not wait for the strand.
 /// *Lifetimes*: its jobs keep it alive, also beyond the connection's io_context.
 /// *Thread safety*: the public functions only on the strand.
 class call_queue : public std::enable_shared_from_this<call_queue> {
   public:
     /// Between `push` and `take_ended` it belongs to the handler's thread.
     struct call {
-        std::vector<delivery> batch;
+        std::vector<delivery> batch; ///< empty if its last delivery is among the finished ones
         response answer;
         std::exception_ptr thrown;
         bool has_started = false;
+        bool has_gone_on = false; ///< with a delivery of the lookahead
     };
     /// What runs a call: a thread for a function, and a cancellation slot for a coroutine.
     struct caller {
@@ -43,22 +49,32 @@ class call_queue : public std::enable_shared_from_this<call_queue> {
     static constexpr std::chrono::microseconds job_time_max{100};
 
     /// Calls have the numbers below `count`. Any thread may invoke `on_ended` when a call has
-    /// ended, once until the next `take_ended`.
+    /// ended or a delivery is finished, once until the next `take_ended`.
     call_queue(const any_handler& handler, std::size_t count, std::function<void()> on_ended);
 
     call& at(std::size_t number) { return calls_[number]; }
     /// Queues a call. `start_jobs` must follow.
     void push(std::size_t number);
     void start_jobs();
-    /// Ends a call if it has not started.
-    void withdraw(std::size_t number);
+    /// Ends the calls that have not started, unless they may.
+    void withdraw_unless(const std::function<bool(delivery_id)>& may_start);
     /// Cancels a call if it is a running coroutine.
     void cancel(std::size_t number);
-    /// Sets `numbers` to the calls that have ended.
-    void take_ended(std::vector<std::size_t>& numbers);
+    /// Sets `numbers` to the calls that have ended, and appends the finished deliveries.
+    void take_ended(std::vector<std::size_t>& numbers, std::vector<delivery>& finished);
+    void take_finished(std::vector<delivery>& finished);
     /// Empty unless the call is running.
     std::optional<caller> caller_of(std::size_t number);
-    /// No further call starts, and neither the handler nor `on_ended` is referred to any more.
+
+    /// For a handler that is a function of one delivery, and does not reply. No call goes on while
+    /// the flag is set.
+    void use_lookahead(const std::atomic<bool>& is_end_requested);
+    std::size_t lookahead_size();
+    /// Moves the deliveries, and leaves the vector empty.
+    void extend_lookahead(std::vector<delivery>& deliveries);
+    std::vector<delivery> take_lookahead();
+
+    /// No further call starts, and nothing that it was given is referred to any more.
     void close();
 
   private:
@@ -72,7 +88,8 @@ class call_queue : public std::enable_shared_from_this<call_queue> {
 
     bool reserve_job();
     void post_jobs(const any_handler& handler);
-    void end(std::size_t number, std::unique_lock<std::mutex> lock);
+    bool go_on(call& ended);
+    void notify(std::unique_lock<std::mutex> lock);
 
     std::vector<call> calls_;
 
@@ -82,6 +99,10 @@ class call_queue : public std::enable_shared_from_this<call_queue> {
     std::vector<std::optional<caller>> callers_;     ///< by number
     std::vector<const cancellation*> cancellations_; ///< by number; the jobs own them
     std::vector<std::size_t> ended_;
+    const std::atomic<bool>* is_end_requested_ = nullptr; ///< null without a lookahead
+    proto::ring<delivery> lookahead_;
+    std::vector<delivery> finished_;
+    bool is_notified_ = false;
     std::size_t waiting_job_count_ = 0; ///< posted, and not started yet
     bool are_calls_quick_ = false;
 

@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include <taskwire/detail/consuming/delivery_saver.hpp>
+#include <taskwire/detail/consuming/handler_pool.hpp>
 #include <taskwire/detail/session/channel_core.hpp>
 #include <taskwire/detail/session/session.hpp>
 
@@ -61,8 +62,14 @@ void consumer_core::overflow(bool is_too_many, std::size_t delivery_size) {
     stop(0, [](const failure&) {});
 }
 
+void consumer_core::recall_lent_deliveries() const {
+    if (const auto pool = pool_.lock())
+        pool->recall();
+}
+
 /// Drops the waiting deliveries that the broker has taken back.
 void consumer_core::drop_stale_deliveries() {
+    recall_lent_deliveries();
     if (saver_)
         saver_->on_interrupted();
     for (auto left = ready_.size(); left > 0; --left) {

@@ -11,6 +11,7 @@ namespace taskwire::detail {
 
 /// A caller that stops waiting for the copies still gets the channel closed.
 void consumer_core::close(operation_id operation, close_callback done) {
+    end_lookahead();
     if (!saver_)
         return close_channel(operation, std::move(done));
     leave_keeper();
@@ -37,6 +38,12 @@ void consumer_core::close_channel(operation_id operation, close_callback done) {
     own_channel->attach(consumer_tag_, shared_from_this());
     own_channel->close(operation, std::move(done));
     drop_stale_deliveries();
+}
+
+void consumer_core::end_lookahead() {
+    request_end();
+    if (const auto pool = pool_.lock())
+        pool->settle_lookahead();
 }
 
 void consumer_core::limit_commit_wait(time_point deadline) const {
@@ -117,6 +124,7 @@ void consumer_core::give_back(const delivery& message) {
 }
 
 void consumer_core::on_channel_closing() {
+    end_lookahead();
     if (const auto unseen = ending().unseen; unseen != unseen_deliveries::leave)
         channel_->owner().requeue_unseen(channel_->id(), tags_.seen,
                                          unseen == unseen_deliveries::cancel_and_requeue);

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <forward_list>
 #include <functional>
@@ -81,6 +82,9 @@ class consumer_core : public std::enable_shared_from_this<consumer_core> {
     /// For the blocking `run`, which has no pool.
     void set_run_by_threads(bool is_run) { is_run_by_threads_ = is_run; }
     bool is_run() const { return !pool_.expired() || is_run_by_threads_; }
+    /// A drain or a close is on its way to the strand. Any thread may call these two.
+    void request_end() { is_end_requested_ = true; }
+    const std::atomic<bool>& is_end_requested() const { return is_end_requested_; }
     /// They learn of interruptions, and a settlement with `multiple` leaves them out.
     void set_failed_deliveries(std::weak_ptr<failed_deliveries> failed) {
         failed_ = std::move(failed);
@@ -227,9 +231,11 @@ class consumer_core : public std::enable_shared_from_this<consumer_core> {
     void overflow(bool is_too_many, std::size_t delivery_size);
     void pace();
     void let_input_go();
+    void recall_lent_deliveries() const;
 
     // consumer_closing.cpp
     void close_channel(operation_id operation, close_callback done);
+    void end_lookahead();
     consumer_ending ending() const;
 
     // consumer_saving.cpp
@@ -287,6 +293,7 @@ class consumer_core : public std::enable_shared_from_this<consumer_core> {
     bool shares_channel_ = false;
     bool belongs_to_client_ = false;
     bool is_run_by_threads_ = false;
+    std::atomic<bool> is_end_requested_ = false;
     bool is_renewal_due_ = false;
     bool was_paused_ = false; ///< by our own basic.cancel, since the last basic.consume
     bool is_stall_timer_armed_ = false;

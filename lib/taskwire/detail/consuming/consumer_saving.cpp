@@ -67,6 +67,7 @@ void consumer_core::put_back(delivery&& message) {
 
 void consumer_core::set_holding(bool is_holding) {
     is_holding_ = is_holding;
+    recall_lent_deliveries();
     serve_waiters();
 }
 

@@ -42,16 +42,22 @@ void handler_pool::start(operation_id operation, close_callback done) {
     consumer().queue().push([self = shared_from_this()] { // no handler runs inside `run`
         const strand& home = self->consumer().get_strand();
         const auto on_end = [self](const std::exception_ptr&) { self->on_loop_ended(); };
-        if (self->handler_.executor()) {
-            self->remote_ = std::make_shared<remote_handler>(self->consumer().queue());
-            self->remote_->open(self->handler_, self->options_.concurrency);
-        }
+        if (self->handler_.executor())
+            self->open_remote_handler();
         while (self->places_.size() < self->options_.concurrency) {
             auto& added = self->places_.emplace_back(self->places_.size(), home);
             asio::co_spawn(asio::any_io_executor{home}, self->loop(added),
                            asio::bind_cancellation_slot(added.give_up.slot(), on_end));
         }
     });
+}
+
+void handler_pool::open_remote_handler() {
+    remote_ = std::make_shared<remote_handler>(consumer().queue());
+    remote_->open(handler_, options_.concurrency);
+    if (lookahead::suits(handler_))
+        remote_->look_ahead(consumer(), *failed_,
+                            [this](const delivery& task) { return is_startable(task); });
 }
 
 /// Ends with the exception of `wait_next` or `wait_batch`.
@@ -63,33 +69,37 @@ asio::awaitable<void> handler_pool::loop(place& mine) {
         if (batch.empty() && handler_.batching()) {
             batch = co_await wait_batch(from_.core());
         } else if (batch.empty()) {
+            recall();
             auto task = co_await wait_next(from_.core());
             batch.push_back(std::move(task));
         }
         keep_startable(batch);
         if (batch.empty())
             continue;
-        mine.task = batch.front().id();
-        bool has_started = true;
         response answer;
         std::exception_ptr thrown;
-        try {
-            mine.is_cancellable = !handler_.executor();
-            if (handler_.executor())
-                has_started = co_await remote_->call(mine.number, batch, answer);
-            else
+        if (remote_) {
+            auto call = co_await remote_->call(mine.number, std::move(batch));
+            batch = std::move(call.batch);
+            answer = std::move(call.answer);
+            thrown = call.thrown;
+            mine.has_failed = mine.has_failed && !call.has_gone_on;
+            if (!call.has_started)
+                continue;
+        } else {
+            mine.is_cancellable = true;
+            try {
                 co_await handler_(batch, answer);
-        } catch (...) {
-            thrown = std::current_exception();
+            } catch (...) {
+                thrown = std::current_exception();
+            }
+            mine.is_cancellable = false;
         }
-        mine.is_cancellable = false;
         if (thrown) {
             if (!result_)
                 co_await on_thrown(mine, batch, thrown);
             continue;
         }
-        if (!has_started)
-            continue;
         mine.has_failed = false;
         if (handler_.replies()) {
             const delivery& request = batch.front();
@@ -108,7 +118,7 @@ asio::awaitable<void> handler_pool::loop(place& mine) {
 /// Gives back the deliveries for which no handler may start.
 void handler_pool::keep_startable(std::vector<delivery>& batch) {
     std::erase_if(batch, [this](const delivery& task) {
-        if (may_start(task) && !failed_->must_return(task))
+        if (is_startable(task))
             return false;
         failed_->give_back(task);
         return true;
@@ -117,6 +127,21 @@ void handler_pool::keep_startable(std::vector<delivery>& batch) {
 
 bool handler_pool::may_start(delivery_id task) const {
     return !result_ && !returns_unstarted() && !consumer().is_stale(task);
+}
+
+bool handler_pool::is_startable(const delivery& task) const {
+    return may_start(task) && !failed_->must_return(task);
+}
+
+void handler_pool::recall() {
+    if (remote_)
+        remote_->recall();
+}
+
+void handler_pool::settle_lookahead() {
+    recall();
+    if (remote_)
+        remote_->flush();
 }
 
 bool handler_pool::returns_unstarted() const {
@@ -132,11 +157,10 @@ void handler_pool::return_unstarted() {
 
 /// Ends the waits that have become pointless.
 void handler_pool::wake_places() {
-    for (auto& each : places_) {
+    for (auto& each : places_)
         each.pause.cancel();
-        if (remote_ && !may_start(each.task))
-            remote_->withdraw(each.number);
-    }
+    if (remote_)
+        remote_->withdraw_unless([this](delivery_id task) { return may_start(task); });
 }
 
 void handler_pool::on_consumer_interrupted() {
@@ -178,6 +202,7 @@ bool handler_pool::cancel(operation_id operation) {
 void handler_pool::begin_drain() {
     if (std::exchange(is_draining_, true) || loops_left_ == 0)
         return;
+    recall();
     consumer().stop_for_drain([weak = weak_from_this()](const failure&) {
         if (const auto self = weak.lock())
             self->return_unstarted(); // those that were on their way

@@ -38,6 +38,10 @@ class handler_pool : public std::enable_shared_from_this<handler_pool> {
     void on_consumer_interrupted();
     /// The consumer's channel is about to be closed on this side.
     void on_closing();
+    /// Returns the deliveries that wait for a thread to the consumer: see `lookahead`.
+    void recall();
+    /// The same before a close of any kind. It also acknowledges what the threads have finished.
+    void settle_lookahead();
 
   private:
     struct place {
@@ -46,7 +50,6 @@ class handler_pool : public std::enable_shared_from_this<handler_pool> {
         asio::steady_timer pause;
         asio::cancellation_signal give_up;
         asio::cancellation_slot coroutine; ///< of the loop, and so of a handler on the strand
-        delivery_id task;                  ///< the last one that it took
         bool is_cancellable = false;       ///< it waits for a handler on the strand, or the broker
         bool has_failed = false;           ///< for its last delivery
     };
@@ -58,6 +61,8 @@ class handler_pool : public std::enable_shared_from_this<handler_pool> {
     consumer_core& consumer() const { return *from_.core(); }
     asio::awaitable<void> loop(place& mine);
     bool may_start(delivery_id task) const;
+    bool is_startable(const delivery& task) const;
+    void open_remote_handler();
     void keep_startable(std::vector<delivery>& batch);
     bool returns_unstarted() const;
     void return_unstarted();

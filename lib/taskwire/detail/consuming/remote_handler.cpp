@@ -19,44 +19,77 @@ void remote_handler::open(const any_handler& handler, std::size_t loop_count) {
     lifetime_.async_wait([held = guard_.hold(*this)](std::error_code) {});
 }
 
+void remote_handler::look_ahead(consumer_core& consumer, failed_deliveries& failed,
+                                lookahead::start_rule may_start) {
+    lookahead_ = std::make_shared<lookahead>(consumer, failed, *calls_, std::move(may_start));
+}
+
+void remote_handler::recall() {
+    if (lookahead_)
+        lookahead_->recall();
+}
+
+void remote_handler::flush() {
+    if (lookahead_)
+        lookahead_->flush();
+}
+
 void remote_handler::close() {
+    flush();
+    lookahead_ = nullptr;
     calls_->close();
     work_->finish();
     lifetime_.cancel();
 }
 
 void remote_handler::abandon() {
+    lookahead_ = nullptr;
     calls_->close();
     work_->finish();
     const auto dropped = std::exchange(waiting_loops_, {});
 }
 
-asio::awaitable<bool> remote_handler::call(std::size_t loop, std::vector<delivery>& batch,
-                                           response& answer) {
-    auto& shared = calls_->at(loop);
-    home_.push(
-        [calls = calls_] { calls->start_jobs(); }); // after the other loops have queued theirs
-    shared.batch = std::move(batch);
+asio::awaitable<call_queue::call> remote_handler::call(std::size_t loop,
+                                                       std::vector<delivery> batch) {
+    if (!std::exchange(is_start_due_, true)) // after the other loops have queued theirs
+        home_.push([weak = weak_from_this()] {
+            if (const auto self = weak.lock())
+                self->start_calls();
+        });
+    calls_->at(loop).batch = std::move(batch);
     calls_->push(loop);
+    ++call_count_;
     const auto suspend = [this, loop](auto resume) { waiting_loops_[loop] = std::move(resume); };
     co_await asio::async_initiate<decltype(asio::use_awaitable), void()>(suspend,
                                                                          asio::use_awaitable);
-    auto ended = std::exchange(shared, {});
-    batch = std::move(ended.batch);
-    answer = std::move(ended.answer);
-    if (ended.thrown)
-        std::rethrow_exception(ended.thrown);
-    co_return ended.has_started;
+    --call_count_;
+    co_return std::exchange(calls_->at(loop), {});
+}
+
+void remote_handler::start_calls() {
+    is_start_due_ = false;
+    top_up();
+    calls_->start_jobs();
+}
+
+void remote_handler::top_up() {
+    if (lookahead_ && call_count_ != 0)
+        lookahead_->top_up();
 }
 
 /// Acknowledgements are merged only in the order of their tags.
 void remote_handler::resume_loops() {
-    calls_->take_ended(ended_);
+    calls_->take_ended(ended_, finished_);
+    if (lookahead_)
+        lookahead_->on_finished(finished_);
     std::ranges::sort(ended_, {}, [this](std::size_t loop) {
-        return calls_->at(loop).batch.front().delivery_tag();
+        const auto& batch = calls_->at(loop).batch;
+        return batch.empty() ? 0 : batch.front().delivery_tag();
     });
     for (const auto loop : ended_)
         waiting_loops_[loop]();
+    if (!is_start_due_)
+        top_up();
 }
 
 bool remote_handler::is_source_of(const drain_request& request) const {

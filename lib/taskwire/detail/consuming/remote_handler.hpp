@@ -7,10 +7,9 @@
 
 #include <taskwire/detail/async/loops.hpp>
 #include <taskwire/detail/consuming/call_queue.hpp>
+#include <taskwire/detail/consuming/lookahead.hpp>
 
 namespace taskwire::detail {
-
-struct drain_request;
 
 /// Lets the loops of a `handler_pool` await a handler that is bound to another executor. The loops
 /// whose calls have ended resume together, so their acknowledgements share a write.
@@ -25,14 +24,21 @@ class remote_handler : public std::enable_shared_from_this<remote_handler> {
 
     /// The loops have the numbers below `loop_count`.
     void open(const any_handler& handler, std::size_t loop_count);
+    /// Lets the threads take further deliveries themselves. Both objects must outlive `close`.
+    void look_ahead(consumer_core& consumer, failed_deliveries& failed,
+                    lookahead::start_rule may_start);
+    /// See `lookahead`.
+    void recall();
+    void flush();
     /// The last loop has ended, so the handler's executor may run out of work.
     void close();
 
-    /// False if the call was withdrawn.
-    /// *Errors*: throws what the handler has thrown.
-    asio::awaitable<bool> call(std::size_t loop, std::vector<delivery>& batch, response& answer);
-    /// Ends the loop's call if it still waits for a thread.
-    void withdraw(std::size_t loop) { calls_->withdraw(loop); }
+    /// Returns the call when it has ended or was withdrawn.
+    asio::awaitable<call_queue::call> call(std::size_t loop, std::vector<delivery> batch);
+    /// Ends the calls that still wait for a thread, unless they may start.
+    void withdraw_unless(const std::function<bool(delivery_id)>& may_start) {
+        calls_->withdraw_unless(may_start);
+    }
     /// Cancels the loop's call if it is a running coroutine.
     void cancel(std::size_t loop) { calls_->cancel(loop); }
     /// True if a running handler itself has requested this drain.
@@ -41,6 +47,8 @@ class remote_handler : public std::enable_shared_from_this<remote_handler> {
   private:
     friend class loops<remote_handler>;
 
+    void start_calls();
+    void top_up();
     void resume_loops();
     void abandon();
 
@@ -51,7 +59,11 @@ class remote_handler : public std::enable_shared_from_this<remote_handler> {
     std::shared_ptr<call_queue> calls_;
     std::shared_ptr<executor_work> work_;
     std::vector<callback<>> waiting_loops_; ///< by number
+    std::size_t call_count_ = 0;            ///< of the loops that wait
+    bool is_start_due_ = false;
     std::vector<std::size_t> ended_;
+    std::vector<delivery> finished_;
+    std::shared_ptr<lookahead> lookahead_; ///< null if it does not suit the handler
 };
 
 } // namespace taskwire::detail
