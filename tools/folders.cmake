@@ -71,7 +71,7 @@ taskwire_add_folder(queues/management
     USES taskwire_tools_broker taskwire_http_parser)
 taskwire_add_folder(queues/browse
     SOURCES copies.cpp dead_letters.cpp overtaking.cpp queue_pass.cpp queue_reader.cpp
-        requeue_rule.cpp returner.cpp run_marks.cpp
+        queue_reader_trial.cpp requeue_rule.cpp returner.cpp run_marks.cpp
     USES taskwire_tools_broker)
 taskwire_add_folder(queues/stats
     SOURCES completion.cpp hidden_tasks.cpp refusal_cache.cpp roll_call_locator.cpp roll_caller.cpp

@@ -50,13 +50,6 @@ asio::awaitable<bool> await_counts(client on, std::string queue,
     co_return condition(counts);
 }
 
-/// Messages with the same fingerprint are interchangeable, also in the risk of a requeue.
-std::size_t fingerprint_of(const delivery& message) {
-    const std::hash<std::string_view> hash;
-    return (hash(message.body()) * 31 + hash(message.properties().message_id.value_or(""))) * 31 +
-           message.delivery_count();
-}
-
 } // namespace
 
 queue_reader::queue_reader(client on, std::string queue)
@@ -274,52 +267,12 @@ asio::awaitable<std::optional<read_task>> queue_reader::take(std::chrono::millis
     ++pages_[number].held;
     read_task result;
     result.where = {number, got->id()};
-    if (returned_ && fingerprint_of(*got) == returned_->fingerprint) {
-        pages_[returned_->page].kept.push_back(result.where);
-        returned_.reset();
+    if (keep_if_returned(*got, result.where))
         co_return std::nullopt;
-    }
     ++taken_;
     bytes_taken_ += got->size();
     result.message = std::move(*got);
     co_return result;
-}
-
-std::optional<read_task> queue_reader::take_early() {
-    ++taken_;
-    return std::exchange(early_, std::nullopt);
-}
-
-/// The queue applies the return before it adds our next consumer, so the count after that shows the
-/// outcome; waiting for the count would give new messages time to pass for ours. A returned message
-/// precedes all others, except those that were returned earlier.
-asio::awaitable<bool> queue_reader::try_requeue(read_task& task) {
-    const std::optional<std::uint32_t> before = co_await count_now();
-    const consumer source = pages_[task.where.page].from;
-    source.nack(task.where.id, true, asio::detached);
-    task.where.is_gone = true;
-    --pages_[task.where.page].held;
-    --held_;
-    const spec::basic::qos round_trip{};
-    co_await source.request(round_trip);
-    co_await begin_page(1);
-    std::optional<read_task> head = co_await surplus();
-    if (!head)
-        co_return false;
-    --taken_;
-    co_await surplus(); // ends the page
-    const std::optional<std::uint32_t> after = co_await count_now();
-    const bool is_same = fingerprint_of(head->message) == fingerprint_of(task.message);
-    const bool is_back =
-        before && after >= before && (is_same || (*before > 0 && head->message.redelivered()));
-    if (is_back && is_same) {
-        pages_[task.where.page].kept.push_back(head->where);
-        co_return true;
-    }
-    if (is_back)
-        returned_ = returned_task{task.where.page, fingerprint_of(task.message)};
-    early_ = std::move(head);
-    co_return is_back;
 }
 
 void queue_reader::keep(const read_place& place) {

@@ -144,7 +144,6 @@ class queue_reader {
     std::size_t page_size() const;
     asio::awaitable<bool> are_only_repeats_left();
     asio::awaitable<void> begin_page(std::size_t size);
-    std::optional<read_task> take_early();
     static asio::awaitable<void> close_page(page& which);
     void end_page();
     static void send_acks(page& of);
@@ -152,6 +151,11 @@ class queue_reader {
     asio::awaitable<bool> is_queue_empty();
     asio::awaitable<bool> await_ready(std::uint32_t count);
     asio::awaitable<void> await_no_consumer();
+
+    // queue_reader_trial.cpp
+    std::optional<read_task> take_early();
+    bool keep_if_returned(const delivery& message, const read_place& place);
+
     client client_;
     std::string queue_;
     std::optional<std::uint32_t> count_;
