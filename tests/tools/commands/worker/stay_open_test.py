@@ -205,6 +205,29 @@ class Prefetch(StayOpenCase):
         self.gate.let_go(20)
         self.assertIn("19 ok, 1 failed", self.finish(process, expect=1)[1])
 
+    def test_a_task_costs_one_write_and_one_read_of_each_pipe(self):
+        """The kernel's counts leave out sockets."""
+        def count_calls():
+            self.publish(*[b"task"] * 500, b"last")
+            process.stdout.readline()
+            with open(f"/proc/{process.pid}/io", encoding="ascii") as file:
+                return [int(line.split()[1]) for line in file if line.startswith(("syscr", "syscw"))]
+
+        self.declare()
+        process = self.launch("-q", "--prefetch", "64", *loop(f'[ "$body" = task ] || echo; {DONE}'))
+        before = count_calls()
+        reads, writes = (end - start for start, end in zip(before, count_calls()))
+        self.assertLess(reads, 2.1 * 500)
+        self.assertLess(writes, 1.1 * 500)
+
+    def test_stderr_belongs_to_its_task_while_the_next_one_waits(self):
+        """Stdout is ready first, and a read of it can find an answer that is newer than the last poll of stderr."""
+        self.given(*[str(number).encode() for number in range(300)])
+        self.serve("-q", "--prefetch", "64", "--retry", "none",
+                   *loop('echo; echo "$body" >&2; echo "task-done $ticket 65"'), expect=1)
+        self.assertCountEqual([self.failure().get("task-stderr") for _ in range(300)],
+                              [f"{number}\n" for number in range(300)])
+
     def test_stops_at_full_speed_charge_no_task(self):
         self.channel.queue_declare(self.queue, durable=True, arguments={"x-queue-type": "quorum"})
         self.publish(*[b"task"] * 3000)
