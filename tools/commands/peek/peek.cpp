@@ -178,11 +178,11 @@ class peeker {
     const peek_result& result() const { return result_; }
     bool was_interrupted() const { return pass_.signal() != 0; }
 
-    /// Returns the part of the summary about copied tasks, or "" if none was copied.
-    std::string describe_copies() {
+    /// Returns the part of the summary about copied and reordered tasks, or "" if there are none.
+    std::string describe_changes() {
         const std::uint64_t copied = pass_.replaced_count();
         if (copied == 0)
-            return {};
+            return pass_.may_have_reordered() ? "; the order may have changed" : "";
         if (const auto count = pass_.reader().count();
             count && copied >= *count && pass_.reader().read() > *count)
             return "; all were copied, which restarts any TTL; new tasks may have changed the "
@@ -207,7 +207,7 @@ class peeker {
         const std::string matches =
             is_search_ ? fmt::format("{} selected among ", grouped(search_.found_count())) : "";
         log.plain(fmt::format("{} of {}{} ready tasks in {}{}", grouped(result_.count()), matches,
-                              grouped(ready_count()), queue_, describe_copies()));
+                              grouped(ready_count()), queue_, describe_changes()));
         if (!is_complete)
             return exit_code::temporary;
         return has_all_ids ? exit_code::ok : exit_code::failed_tasks;
@@ -224,7 +224,9 @@ class peeker {
         choose_return_mode(session_.log(), options_.copies, source, plan);
         if (is_search_) {
             plan_search(pass_, plan);
-        } else if (source.is_ours && plan.keeping.prefers_copies && !options_.is_quick) {
+        } else if (!plan.keeping.prefers_copies && !options_.is_quick) {
+            plan.head_size = options_.count;
+        } else if (source.is_ours && !options_.is_quick) {
             has_queue_ttl_ = source.arguments.find("x-message-ttl").has_value();
             needs_copy_ = std::exchange(plan.keeping.needs_copy, nullptr);
             plan.approve = std::bind_front(&peeker::check_order, this, plan.approve);
@@ -327,7 +329,7 @@ int run_peek(const invocation& call) {
     const int exit_status = session.run(tasks.read());
     const peek_result& result = tasks.result();
     if (tasks.was_interrupted())
-        session.log().warning("interrupted" + tasks.describe_copies());
+        session.log().warning("interrupted" + tasks.describe_changes());
     else if (exit_status != 0)
         return exit_status;
     const terminal out = examine_terminal(STDOUT_FILENO, options.shared.color);

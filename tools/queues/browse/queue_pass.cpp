@@ -19,6 +19,7 @@ namespace {
 constexpr std::uint64_t extra_task_count_max = 10'000;
 constexpr int extra_round_count_max = 32; // each round can keep a channel open
 constexpr std::uint64_t shortfall_margin = 20;
+constexpr std::uint64_t head_growth_factor = 8; // each step keeps a channel open
 
 } // namespace
 
@@ -69,6 +70,10 @@ asio::awaitable<pass_end> queue_pass::prepare(int default_priority) {
         overtaking_.limit_shortfall(0);
     if (plan_.limit)
         reader_->limit(*plan_.limit);
+    if (plan_.head_size <
+            std::min<std::uint64_t>(reader_->count().value_or(0), queue_reader::held_count_max) &&
+        !plan_.requeues.is_counted() && !reader_->has_company())
+        reader_->set_head_size(plan_.head_size);
     if (plan_.approve) {
         const bool is_approved = co_await plan_.approve();
         if (!is_approved)
@@ -218,6 +223,9 @@ asio::awaitable<void> queue_pass::read_round() {
 asio::awaitable<void> queue_pass::visit(read_task task) {
     if (plan_.is_search)
         overtaking_.on_task(task.message);
+    if (reader_->head_size() > 0)
+        count_to_read_ =
+            reader_->has_read_all() ? 0 : plan_.requeues.count_to_read_after(task.message);
     return plan_.visit(std::move(task));
 }
 
@@ -240,7 +248,9 @@ asio::awaitable<std::uint64_t> queue_pass::count_unread() {
 
 asio::awaitable<std::optional<read_task>> queue_pass::next() {
     while (true) {
-        if (skips_rest_ && !returner_->needs_the_rest())
+        if (reader_->head_size() > 0)
+            review_head();
+        if (reader_->head_size() == 0 && skips_rest_ && !returner_->needs_the_rest())
             reader_->stop();
         auto task = co_await reader_->next();
         if (task) {
@@ -254,6 +264,26 @@ asio::awaitable<std::optional<read_task>> queue_pass::next() {
         } else {
             co_return std::nullopt;
         }
+    }
+}
+
+/// At the end of the head, stops the pass, extends the head, or goes on as if there were none.
+void queue_pass::review_head() {
+    const std::uint64_t read = reader_->read();
+    const bool is_at_end = read >= reader_->head_size() || reader_->has_read_all();
+    if (!is_at_end && reader_->can_hold_more())
+        return;
+    reader_->set_head_size(0);
+    if (!is_at_end || !(plan_.limit || (skips_rest_ && returner_->can_requeue_all())))
+        return;
+    if (count_to_read_ == 0) {
+        returner_->prefer_requeues();
+        reader_->stop();
+    } else if (reader_->can_hold_more()) {
+        // The first step is small, because the next pass has to read all that this one has read.
+        const std::uint64_t step =
+            read == plan_.head_size ? count_to_read_ : read * head_growth_factor;
+        reader_->set_head_size(read + std::min(step, queue_reader::held_count_max - read));
     }
 }
 

@@ -35,6 +35,10 @@ struct pass_plan {
     alarm_rule on_alarm = alarm_rule::refuse;
     bool is_unchecked = false;               // --unchecked
     std::optional<std::uint64_t> limit = {}; // the maximum number of tasks to read
+    /// If not 0, the command expects to need only so many tasks, and then to reach `limit` or call
+    /// queue_pass::skip_rest(). If so, the pass requeues them where that is safe, and reads only as
+    /// many more as it takes to keep their places, even beyond `limit`.
+    std::uint64_t head_size = 0;
     /// The borrowed channel for tasks that leave the queue. Null means queue_pass::copies().
     control_channel* outlet = nullptr;
     /// Whether to read on while new tasks may have overtaken those that were there at the start.
@@ -97,6 +101,8 @@ class queue_pass {
     bool may_have_missed_low_priorities() const {
         return overtaking_.has_read_arrivals() && !was_overtaken_ && !has_company();
     }
+    /// True if the pass could not read far enough to keep the places of requeued tasks.
+    bool may_have_reordered() const { return count_to_read_ > 0; }
     /// True if the queue has nacked a copy, as a full queue does.
     bool was_copy_nacked() const { return returner_ && returner_->was_copy_nacked(); }
     /// The number of the signal that has stopped the pass, or 0.
@@ -112,6 +118,7 @@ class queue_pass {
     bool may_have_missed_tasks() const;
     asio::awaitable<std::uint64_t> count_unread();
     asio::awaitable<std::optional<read_task>> next();
+    void review_head();
     asio::awaitable<void> close();
     void on_blocked(bool is_blocked, std::string_view reason);
     void on_signal(int number);
@@ -128,6 +135,7 @@ class queue_pass {
     overtaking overtaking_{0, 0};
     std::unique_ptr<returner> returner_;
     end_signals signals_;
+    std::uint64_t count_to_read_ = 0; // after the last task of the head; see requeue_rule
     int signal_ = 0;
     bool has_alarm_ = false; // at the start
     bool is_started_ = false;

@@ -74,7 +74,7 @@ asio::awaitable<bool> queue_reader::open() {
 
 asio::awaitable<std::optional<read_task>> queue_reader::next() {
     int silence_count = 0;
-    has_stopped_ = has_stopped_ || read() >= limit_;
+    has_stopped_ = has_stopped_ || read() >= read_count_max();
     while (!has_stopped_ && !has_read_all()) {
         if (early_)
             co_return take_early();
@@ -122,13 +122,17 @@ std::uint64_t queue_reader::expected_count() const {
 
 /// Two pages at a time, because their bytes may be kept; and no page that would be tiny.
 bool queue_reader::is_full() const {
-    if (must_hold_all_ || has_stopped_ || has_read_all() || pages_.empty() ||
+    if (must_hold_all_ || head_size_ > 0 || has_stopped_ || has_read_all() || pages_.empty() ||
         pages_.back().at != stage::over) {
         return false;
     }
     const auto open =
         std::ranges::count_if(pages_, [](const page& each) { return each.held > each.pinned; });
     return open > 1 || (open > 0 && (is_in_parts_ || held_ > held_count_max / 2));
+}
+
+bool queue_reader::can_hold_more() const {
+    return held_ < held_count_max && (taken_ < first_page_size || bytes_taken_ < 2 * page_bytes);
 }
 
 void queue_reader::note_repeat(std::uint64_t ahead, std::uint64_t queued_copies) {
@@ -194,7 +198,7 @@ std::size_t queue_reader::page_size() const {
     }
     if (count_)
         size = std::min(size, *count_ + arrivals_ - read() + repeats_ahead_);
-    size = std::min(size, limit_ - read() + repeats_ahead_);
+    size = std::min(size, read_count_max() - read() + repeats_ahead_);
     if (is_in_parts_ && count_)
         size = std::min(size, std::max<std::uint64_t>((*count_ + arrivals_) / 2, 1));
     if (!must_hold_all_) {
@@ -332,13 +336,15 @@ asio::awaitable<bool> queue_reader::close(bool may_have_workers) {
     auto ready = co_await count_now();
     std::uint32_t expected = ready.value_or(0);
     bool must_wait = true;
+    const auto has_kept = [](const page& each) { return !each.kept.empty(); };
     for (page& each : pages_) {
         for (std::size_t i = 0; i < each.kept.size(); ++i) {
             page& holder = pages_[each.kept[i].page];
             holder.from.nack(each.kept[i].id, true, asio::detached);
             --holder.held;
             ++expected;
-            const bool is_checked = !may_have_workers || i >= return_group_size;
+            const bool is_checked = !may_have_workers || i >= return_group_size ||
+                                    std::ranges::count_if(pages_, has_kept) > 1;
             const bool is_last = i + 1 == each.kept.size();
             // Requeues on two channels can overtake each other.
             const bool changes_channel = !is_last && each.kept[i + 1].page != each.kept[i].page;

@@ -72,6 +72,11 @@ class queue_reader {
     void read_all_in_parts();
     /// Reads no more than so many in all.
     void limit(std::uint64_t count_max) { limit_ = std::min(limit_, count_max); }
+    /// Ends a page after so many messages in all. Until this is set to 0 again, it replaces
+    /// limit(), and the reader is never full: the caller watches can_hold_more() instead.
+    void set_head_size(std::uint64_t count) { head_size_ = count; }
+    std::uint64_t head_size() const { return head_size_; }
+    bool can_hold_more() const;
     bool may_read() const { return limit_ > 0; }
     /// How many it will read if nobody else takes any; 0 if that is unknown.
     std::uint64_t expected_count() const;
@@ -141,6 +146,7 @@ class queue_reader {
         std::vector<std::function<void(settle_result)>> unconfirmed = {};
     };
 
+    std::uint64_t read_count_max() const { return head_size_ > 0 ? head_size_ : limit_; }
     std::size_t page_size() const;
     asio::awaitable<bool> are_only_repeats_left();
     asio::awaitable<void> begin_page(std::size_t size);
@@ -163,6 +169,7 @@ class queue_reader {
     std::optional<read_task> early_;        // the next message, if try_requeue() has read it
     std::optional<returned_task> returned_; // by try_requeue(); it is kept if it comes again
     std::uint64_t limit_ = no_limit;
+    std::uint64_t head_size_ = 0;
     std::uint64_t taken_ = 0;
     std::uint64_t bytes_taken_ = 0;
     std::uint64_t repeats_ = 0;

@@ -20,7 +20,8 @@ enum class requeue_risk {
     high,    // put back a copy instead
 };
 
-/// Says when a requeue is safe, for every command that reads through a queue.
+/// Says when a requeue is safe, and when it keeps the order, for every command that reads through a
+/// queue.
 ///
 /// Up to RabbitMQ 4.2, each requeue counts towards a quorum queue's limit. From 4.3 on it is free,
 /// but a dead letter brings along the count of its source queue, and any requeue drops it if that
@@ -39,6 +40,15 @@ class requeue_rule {
     bool needs_copies() const { return effect_ == limit_effect::drops; }
 
     requeue_risk risk_of(const delivery& message) const;
+    /// The least number of messages that must be read after this one, for a requeue of all that
+    /// were read to keep their places. Call it only if requeues are not counted.
+    ///
+    /// A classic queue puts a message back where it was. A quorum queue puts it behind those that
+    /// were requeued before, and delivers all of them ahead of the others. So a reader has to reach
+    /// a message that was never requeued, and each earlier reader has added one in that way.
+    /// Source: RabbitMQ 4.3.5, rabbit_variable_queue.erl, requeue/3; rabbit_fifo.erl,
+    /// take_next_msg/1.
+    std::uint64_t count_to_read_after(const delivery& message) const;
     /// Tells whether a message with requeue_risk::untried is known to have survived its requeue.
     void on_trial(bool has_returned) {
         ordinary_risk_ = has_returned ? requeue_risk::none : requeue_risk::high;

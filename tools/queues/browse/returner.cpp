@@ -51,6 +51,18 @@ asio::awaitable<void> returner::prepare() {
         requeues_.on_trial(false);
 }
 
+void returner::prefer_requeues() {
+    rules_.prefers_copies = false;
+    for (read_task& each : std::exchange(tasks_, {}))
+        requeue(std::move(each));
+}
+
+bool returner::can_requeue_all() const {
+    return std::ranges::all_of(tasks_, [this](const read_task& each) {
+        return requeues_.risk_of(each.message) == requeue_risk::none;
+    });
+}
+
 void returner::add(read_task task) {
     if (can_replace_ && rules_.prefers_copies &&
         (rules_.needs_copy == nullptr || rules_.needs_copy(task.message)))
@@ -187,11 +199,8 @@ bool returner::is_requeueing_better() const {
 }
 
 asio::awaitable<void> returner::replace_all() {
-    if (is_requeueing_better()) {
-        rules_.prefers_copies = false;
-        for (read_task& each : std::exchange(tasks_, {}))
-            requeue(std::move(each));
-    }
+    if (is_requeueing_better())
+        prefer_requeues();
     if (!undecided_.empty()) {
         co_await run_trial();
         std::ranges::sort(tasks_, {}, position_of);

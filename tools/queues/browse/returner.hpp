@@ -35,6 +35,11 @@ class returner {
     /// From now on it publishes no copies.
     void requeue_only() { can_replace_ = false; }
 
+    /// From now on it copies only where a requeue could lose a task. That includes those it holds.
+    void prefer_requeues();
+    /// True if a requeue is safe for all tasks that wait for a copy.
+    bool can_requeue_all() const;
+
     /// For a task that this run reads for the first time.
     void add(read_task task);
     /// Like add(), but copies the task only if a requeue could lose it.

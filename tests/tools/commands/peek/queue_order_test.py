@@ -19,6 +19,30 @@ class PeekOrder(SelectionCase):
                 self.assertEqual(self.peek("-n", str(shown)), numbers(shown))
             self.assertEqual(self.run_all(), numbers(count))
 
+    def fill_foreign_quorum_queue(self, count):
+        if self.version < (4, 3):
+            self.skipTest("peek requeues in a quorum queue from RabbitMQ 4.3 on")
+        self.channel.queue_declare(self.queue, durable=True, arguments={"x-queue-type": "quorum"})
+        self.publish(*numbers(count))
+        self.until_count(count)
+
+    def test_a_short_peek_after_a_longer_one_keeps_the_order(self):
+        self.fill_foreign_quorum_queue(1200)
+        for shown in (5, 2, 2, 150, 3, 1):
+            self.assertEqual(self.peek("-n", str(shown)), numbers(shown))
+        self.assertEqual(self.bodies(), numbers(1200))
+
+    def test_it_reports_more_requeued_tasks_than_it_holds(self):
+        self.fill_foreign_quorum_queue(1200)
+        self.assertNotIn("order", self.taskwire("peek", "-n", "1000", self.queue)[1])
+        self.assertIn("the order may have changed", self.taskwire("peek", self.queue)[1])
+
+    def test_a_quick_peek_leaves_requeued_tasks_alone(self):
+        self.fill_foreign_quorum_queue(4)
+        self.peek("-n", "3")
+        self.peek("--quick", "-n", "1")
+        self.assertEqual(self.bodies(), list("1203"))
+
     def test_a_task_that_has_crashed_keeps_its_place(self):
         self.produce("a")
         self.channel.confirm_delivery()
