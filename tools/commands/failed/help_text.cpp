@@ -20,11 +20,12 @@ command_help help_text() {
                      {"taskwire failed mails rm all --older 30d", "delete old tasks"}},
         .description =
             {"Without an action, the list comes after a summary by error. ls prints only the list.",
+             // NOLINTNEXTLINE(bugprone-suspicious-missing-comma): one paragraph
              "An ID is a message id as ls prints it, the tag that prefixes the output of the task, "
              "or a unique prefix of at least four characters. show takes one ID.",
-             "ls and show keep all tasks and their order, unless a length limit drops tasks. They "
-             "read the whole queue, even with --limit. Other readers cannot see the tasks that "
-             "this command is holding.",
+             "ls and show keep all tasks and their order, unless a length limit drops tasks. Only "
+             "ls --limit can avoid reading the whole queue. Other readers cannot see the tasks "
+             "that this command is holding.",
              "A retried task keeps its id and history, and starts again at attempt 1. It is "
              "removed from the failed queue only after the broker has confirmed it in QUEUE. If "
              "this command is killed in between, the task is in both queues and can run twice. "

@@ -131,6 +131,8 @@ asio::awaitable<void> inspection::inspect() {
         co_return;
     has_looked_ = true;
     result_.present = std::max<std::uint64_t>(result_.present, pass_.reader().count().value_or(0));
+    if (pass_.reader().read() < result_.present)
+        result_.short_ids.allow_for_unknown_ids();
     result_.has_company = pass_.has_company();
     result_.held_elsewhere = pass_.reader().held_elsewhere();
     if (!options_.ids.empty() && names_.missing().empty()) { // the other tasks do not matter
@@ -172,6 +174,7 @@ browse::pass_plan inspection::make_plan(const broker_facts& facts,
             .requeues = requeues,
             .on_alarm = options_.what == action::retry ? alarm_rule::refuse : alarm_rule::requeue,
             .is_unchecked = options_.is_unchecked,
+            .head_size = options_.lists_head() ? options_.count_max : 0,
             .is_search = true,
             .approve = [this] { return is_wanted(); },
             .visit = [this](read_task task) { return consider(std::move(task)); },

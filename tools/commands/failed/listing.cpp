@@ -30,7 +30,8 @@ constexpr std::size_t body_column = 5;
 constexpr std::size_t error_column = 6;
 constexpr std::size_t body_width_min = 8;
 constexpr std::size_t error_width_min = 40;
-constexpr std::size_t gap = 2; // between columns
+constexpr std::size_t gap = 2;            // between columns
+constexpr std::size_t hash_size_max = 16; // enough to tell any two hashes apart
 using row = std::array<std::string, column_count>;
 
 /// Our UUIDs start with the time, so they are shown by their random tag, which every command takes.
@@ -38,7 +39,7 @@ using row = std::array<std::string, column_count>;
 std::string short_id_of(const failed_task& task, std::size_t size, std::size_t room) {
     const std::string_view id = task.id;
     if (task.is_named_by_hash)
-        return task.id.substr(0, size);
+        return task.id.substr(0, std::min(size, hash_size_max));
     if (time_of_uuid_v7(id))
         return output_tag_of(id);
     while (shortened(id, size).size() < std::min(size, id.size()))

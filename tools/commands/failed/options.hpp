@@ -37,6 +37,10 @@ struct failed_options {
     bool changes_all() const { return changes_tasks() && !names_tasks(); }
     bool skips_cancelled() const { return what == action::retry && changes_all() && !which.error; }
     bool has_filters() const { return !which.is_everything() || tasks.has_filters(); }
+    /// True if only the first `count_max` tasks of the queue matter.
+    bool lists_head() const {
+        return what == action::list && !shows_summary && !names_tasks() && !has_filters();
+    }
     bool needs_confirmation() const {
         return what == action::remove && !names_tasks() && !is_confirmed;
     }

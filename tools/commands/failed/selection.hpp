@@ -5,6 +5,7 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <limits>
 #include <memory>
 #include <optional>
 #include <set>
@@ -89,6 +90,8 @@ class id_abbreviation {
   public:
     /// Once the list `is_complete`, ids are only compared, and take no memory.
     void add(const std::string& id, bool is_complete);
+    /// Ids stay whole from now on, because one that was not added could begin like any other.
+    void allow_for_unknown_ids() { size_ = std::numeric_limits<std::uint8_t>::max(); }
     std::size_t size() const { return size_; }
 
   private:

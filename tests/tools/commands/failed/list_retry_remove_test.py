@@ -17,7 +17,9 @@ import worker_support
 from harness.long_form import LONG
 from harness.paths import PRODUCER, TASKWIRE
 from harness.process import spawn
-from terminal import needs_terminal
+from method_proxy import MethodProxy
+from scripted_broker import NACK, PUBLISH
+from terminal import needs_terminal, shown_on
 from worker_support import PATIENCE_S, OwnBrokerCase, WorkerCase, until
 
 
@@ -367,6 +369,74 @@ class EachTaskOnce(FailedCase):
         self.run_failed("show", ids[9][:8])
         self.assertEqual(self.listed_ids(), ids)
 
+    def declare_for_requeues(self, kind):
+        if kind == "quorum" and self.version < (4, 3):
+            self.skipTest("a quorum queue counts each requeue before RabbitMQ 4.3")
+        self.channel.queue_delete(self.failed)
+        self.declare()
+        limit = {"x-delivery-limit": 0} if kind == "quorum" else {"x-max-priority": 9}
+        self.channel.queue_declare(self.failed, durable=True, arguments={"x-queue-type": kind, **limit})
+
+    def count_reads(self, limit, ids):
+        """Lists the first tasks, and returns how many the command has requeued and how many it has copied."""
+        proxy, methods, url = MethodProxy(self.broker), [], self.broker
+        self.addCleanup(proxy.stop)
+        proxy.refuses = lambda method_id, frame: methods.append((method_id, self.failed.encode() in frame))
+        self.broker = proxy.url
+        self.assertEqual([task["id"] for task in self.listed("--limit", str(limit))], ids[:limit])
+        self.broker = url
+        return methods.count((NACK, False)), methods.count((PUBLISH, True))
+
+    def test_a_limit_reads_only_the_head_of_a_classic_queue(self):
+        self.declare_for_requeues("classic")
+        ids, = self.fill((1200, None))
+        for limit in (10, 10, 300, 3):
+            self.assertEqual(self.count_reads(limit, ids), (limit, 0))
+        self.assertEqual(self.listed_ids(), ids)
+
+    def test_a_limit_reads_one_task_more_than_a_quorum_queue_has_had_back(self):
+        self.declare_for_requeues("quorum")
+        ids, = self.fill((1200, None))
+        for limit, count in ((10, 10), (10, 11), (10, 12), (10, 13), (300, 300)):
+            self.assertEqual(self.count_reads(limit, ids), (count, 0))
+        self.assertEqual(self.count_reads(3, ids)[1], 0)
+        self.assertEqual(self.listed_ids(), ids)
+
+    def test_a_limit_copies_all_if_more_were_requeued_than_it_holds(self):
+        self.declare_for_requeues("quorum")
+        ids, = self.fill((1200, None))
+        subprocess.run([TASKWIRE, "peek", "-n", "1000", "--url", self.broker, self.failed], capture_output=True,
+                       timeout=PATIENCE_S, check=True)
+        self.assertEqual([self.count_reads(10, ids) for _ in range(2)], [(0, 1200), (10, 0)])
+        self.assertEqual(self.listed_ids(), ids)
+
+    def test_a_limit_copies_all_where_requeues_count(self):
+        if self.version >= (4, 3):
+            self.skipTest("requeues are free from RabbitMQ 4.3 on")
+        self.declare_failed(**{"x-delivery-limit": 0})
+        ids, = self.fill((30, None))
+        self.assertEqual([self.count_reads(10, ids) for _ in range(2)], [(0, 30)] * 2)
+        self.assertEqual(self.listed_ids(), ids)
+
+    def test_a_limit_looks_past_the_tasks_of_other_queues(self):
+        self.declare_failed()
+        self.publish_failed(3, **{"task-queue": "another"})
+        ids, = self.fill((1000, None))
+        for _ in range(2):
+            self.assertEqual([task["id"] for task in self.listed("--limit", "5")], ids[:5])
+
+    @needs_terminal
+    def test_a_limit_cuts_no_id_that_an_unread_task_could_share(self):
+        self.declare_for_requeues("classic")
+        ids = ["x" * 70 + end for end in "12"]
+        for each in ids:
+            self.channel.basic_publish("", self.failed, b"", pika.BasicProperties(message_id=each))
+        main_end, other_end = pty.openpty()
+        process = spawn(self, self.failed_command("ls", "--limit", "1"), stdout=other_end, stderr=subprocess.PIPE)
+        os.close(other_end)
+        self.assertIn(ids[0].encode(), shown_on(main_end))
+        self.assertIn(b"1 of 2 tasks", process.communicate(timeout=PATIENCE_S)[1])
+
     def test_it_needs_few_channels(self):
         self.declare_failed()
         self.fill_failed(6000, 16)  # eight pages, each read on a channel of its own
@@ -616,11 +686,20 @@ class DeadLetters(FailedCase):
         for command in readers:
             self.taskwire(*command)
         self.assertEqual([task["id"] for task in self.listed()], list("abcd"))
-        self.taskwire("peek", "-n", "2", self.failed)  # RabbitMQ puts them behind the other requeued ones
+        self.taskwire("peek", "-n", "2", self.failed)
         self.until_count(4, self.failed)
         found = [self.take(self.failed)[1] for _ in range(4)]
-        self.assertEqual({each.message_id: "task-seen-by" in each.headers for each in found},
-                         dict.fromkeys("abcd", False))
+        self.assertEqual([(each.message_id, "task-seen-by" in each.headers) for each in found],
+                         [(name, False) for name in "abcd"])
+
+    def test_a_limit_loses_and_moves_no_dead_letter(self):
+        self.readers()
+        self.limit_deliveries(0)
+        self.channel.basic_publish("", self.failed, b"", pika.BasicProperties(message_id="a"))
+        self.dead_letter(self.queue, [True, False], message_id="b")
+        self.dead_letter(self.queue, message_id="c")
+        for limit in (1, 1, 2, 3):
+            self.assertEqual([task["id"] for task in self.listed("--limit", str(limit))], list("abc")[:limit])
 
     def test_each_search_of_many_ordinary_dead_letters_finds_each_once(self):
         self.readers()
