@@ -150,11 +150,12 @@ class consumer {
     /// Like `run`, but calls `handler(std::span<const delivery>)` for batches, which are retried as
     /// in `taskwire::consumer::run_batches`. A stop hands over one last batch of the deliveries
     /// that have arrived.
-    template <std::invocable<std::span<const delivery>> Handler>
+    template <std::invocable<const std::span<const delivery>&> Handler>
     void run_batches(Handler&& handler, const batch_options& batching = {},
                      const run_options& options = {}) const {
-        static_assert(std::is_void_v<std::invoke_result_t<Handler&, std::span<const delivery>>>,
-                      "a handler of batches returns nothing");
+        static_assert(
+            std::is_void_v<std::invoke_result_t<Handler&, const std::span<const delivery>&>>,
+            "a handler of batches returns nothing");
         run_function(std::ref(handler), batching, options);
     }
 
@@ -195,7 +196,7 @@ class consumer {
     struct state;
     class runner;
     explicit consumer(std::shared_ptr<state> of) : state_(std::move(of)) {}
-    void run_function(const std::function<void(std::span<const delivery>)>& handler,
+    void run_function(const std::function<void(const std::span<const delivery>&)>& handler,
                       const std::optional<batch_options>& batching,
                       const run_options& options) const;
 

@@ -15,7 +15,7 @@ namespace taskwire::blocking {
 /// becomes of a delivery whose handler has thrown.
 class consumer::runner {
   public:
-    using handler_function = std::function<void(detail::delivery_span)>;
+    using handler_function = std::function<void(const detail::delivery_span&)>;
 
     runner(consumer source, const std::optional<batch_options>& batching,
            const run_options& options)
@@ -172,7 +172,7 @@ class consumer::runner {
         detail::next_step step;
         {
             const settling_lock locked{source_};
-            unlogged_line = failed().report(thrown);
+            unlogged_line = failed().report(thrown, batch.size());
             const detail::shared_loop::wait waiting{shared().context->loop};
             failed().settle(batch, std::move(thrown), std::exchange(has_failed_, true), 0,
                             [ticket = waiting.get_ticket(), &step, &failed = failed(),

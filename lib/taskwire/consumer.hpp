@@ -76,7 +76,7 @@ class consumer : public detail::settling<consumer> {
     /// replies. A batch that throws is retried in place. After three failures, or one of
     /// redeliveries or with a `permanent_error`, each of its messages becomes a batch of its own.
     /// `on_throw` and `attempts_max` apply only to batches of one.
-    template <std::invocable<std::span<const delivery>> Handler,
+    template <std::invocable<const std::span<const delivery>&> Handler,
               class Token = asio::use_awaitable_t<>>
     auto run_batches(Handler&& handler, const batch_options& batching = {},
                      const run_options& options = {}, Token&& token = {}) const {

@@ -75,7 +75,7 @@ struct consumer_options {
     /// by this machine's clock.
     table_view arguments{};
     /// Deliveries that wait for `next()`, and their bytes; for more see `on_overflow`. One delivery
-    /// may always wait, whatever its size.
+    /// may always wait, whatever its size, and so may two batches for each handler.
     std::size_t delivery_count_max = 65'535;
     std::size_t delivery_bytes_max = std::size_t{256} << 20U;
     taskwire::on_overflow on_overflow = taskwire::on_overflow::close_channel;

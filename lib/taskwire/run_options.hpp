@@ -71,7 +71,7 @@ struct batch_options {
     /// The most deliveries in a batch. A lower prefetch is raised to this many for each handler;
     /// for a stream, an exclusive consumer and one that keeps the order it is an error.
     std::uint16_t size_max = 100;
-    /// How long the first delivery of a batch waits for others.
+    /// How long a partial batch waits for more deliveries while a handler is free.
     std::chrono::milliseconds wait_max{100};
 };
 

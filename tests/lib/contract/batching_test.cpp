@@ -1,4 +1,5 @@
 #include <stdexcept>
+#include <thread>
 
 #include "services.hpp"
 #include "watched_queue.hpp"
@@ -167,15 +168,56 @@ TEST_SUITE("contract") {
         CHECK(rows.take_all(rows.queue, 3) == texts{"0", "bad", "2"});
     }
 
-    TEST_CASE_TEMPLATE("a batch does not wait for deliveries that the consumer has no room for",
-                       Service, asio_service, blocking_service) {
+    TEST_CASE_TEMPLATE("a batch may exceed the limits on waiting deliveries", Service, asio_service,
+                       blocking_service) {
+        for (const auto overflow : {on_overflow::close_channel, on_overflow::stop_reading}) {
+            watched_queue rows;
+            journal calls;
+            Service program{rows.program_options(), {}};
+            program.start_batches(rows.queue, {.delivery_bytes_max = 1, .on_overflow = overflow},
+                                  {.size_max = 4, .wait_max = endless}, recording(calls));
+            rows.fill(rows.queue, {"0", "1", "2", "3"});
+            CHECK(calls.await(1) == texts{"0 1 2 3"});
+            program.stop();
+        }
+    }
+
+    TEST_CASE("after a slow handler, the next batch has its whole wait to fill up") {
+        constexpr auto wait_max = 500ms;
         watched_queue rows;
-        rows.fill(rows.queue, {"0", "1", "2"});
+        rows.fill(rows.queue, {"0", "1", "2", "3"});
+        const blocking::client client{rows.program_options()};
+        std::vector<std::size_t> sizes;
+        client.open_consumer(rows.queue, {.prefetch_count = 3})
+            .run_batches(
+                [&](auto& batch) {
+                    sizes.push_back(batch.size());
+                    if (sizes.size() == 1)
+                        std::this_thread::sleep_for(wait_max); // the third delivery grows old
+                    else
+                        client.request_stop();
+                },
+                {.size_max = 2, .wait_max = wait_max});
+        CHECK(sizes == std::vector<std::size_t>{2, 2});
+    }
+
+    TEST_CASE("the log tells a failed batch from a failed message") {
+        watched_queue rows;
+        rows.fill(rows.queue, {"0", "bad"});
         journal calls;
-        Service program{rows.program_options(), {}};
-        program.start_batches(rows.queue, {.prefetch_count = 100, .delivery_count_max = 4},
-                              {.wait_max = endless}, recording(calls));
-        CHECK(calls.await(1) == texts{"0 1 2"});
+        journal warnings;
+        auto options = rows.program_options();
+        options.connect.on_log = [&](log_level, std::string_view text, std::string_view) {
+            if (text.find("constraint") != std::string_view::npos)
+                warnings.add(text);
+        };
+        blocking_service program{options, {.on_throw = on_throw::reject}};
+        program.start_batches(rows.queue, {.prefetch_count = 2},
+                              {.size_max = 2, .wait_max = endless},
+                              refusing_bad_rows<permanent_error>(calls));
+        const auto lines = warnings.await(2);
+        CHECK(lines[0].ends_with("constraint (in a batch of 2)"));
+        CHECK(lines[1].ends_with("constraint"));
         program.stop();
     }
 
@@ -184,7 +226,7 @@ TEST_SUITE("contract") {
         struct refused_options {
             consumer_options consuming{};
             std::uint16_t size_max = 50;
-            std::string_view remedy = "prefetch_count: raise that to 50";
+            std::string_view remedy = "raise that to 50";
         };
         for (const auto& [consuming, size_max, remedy] :
              {refused_options{.size_max = 0, .remedy = "size_max is 0"},

@@ -40,9 +40,9 @@ class any_handler {
     template <class Handler>
     any_handler(Handler handler, const strand& home, const batch_options& batching)
         : batching_(batching) {
-        static_assert(std::is_void_v<value_of<Handler, delivery_span>>,
+        static_assert(std::is_void_v<value_of<Handler, const delivery_span&>>,
                       "a handler of batches returns nothing");
-        bind<delivery_span>(std::move(handler), home);
+        bind<const delivery_span&>(std::move(handler), home);
     }
 
     asio::awaitable<void> operator()(delivery_span batch, response& answer) const {
@@ -87,7 +87,7 @@ class any_handler {
     /// A reference, because a coroutine may take its argument by reference.
     template <class Argument>
     static const auto& argument_for(const delivery_span& batch) {
-        if constexpr (std::same_as<Argument, delivery_span>)
+        if constexpr (std::same_as<Argument, const delivery_span&>)
             return batch;
         else
             return batch.front();

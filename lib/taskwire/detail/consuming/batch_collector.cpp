@@ -12,6 +12,8 @@ batch_collector::batch_collector(consumer_core& consumer, const batch_options& o
     : consumer_(consumer), options_(options), timer_(consumer.get_strand()) {}
 
 void batch_collector::next(operation_id operation, batch_waiters::done_callback done) {
+    if (waiters_.empty())
+        waiting_since_ = now();
     waiters_.add(operation, std::move(done));
     serve_waiters();
 }
@@ -56,11 +58,14 @@ bool batch_collector::is_complete() const {
     const auto& ready = consumer_.ready();
     return ready.size() >= options_.size_max || is_single(ready.front()) ||
            ready.front().redelivered() != ready.back().redelivered() || consumer_.is_ending() ||
-           consumer_.is_saturated();
+           consumer_.is_prefetch_used_up();
 }
 
+/// The wait starts no earlier than a handler's return, whose acknowledgements let the broker send
+/// the rest of the batch.
 time_point batch_collector::deadline() const {
-    return proto::saturating_add(arrival_of(consumer_.ready().front()), options_.wait_max);
+    const auto start = std::max(waiting_since_, arrival_of(consumer_.ready().front()));
+    return proto::saturating_add(start, options_.wait_max);
 }
 
 /// A later batch has a later deadline, so a batch that fills up in time leaves the timer running.

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <algorithm>
 #include <span>
 #include <vector>
 
@@ -23,6 +24,11 @@ class batch_collector {
 
     batch_collector(consumer_core& consumer, const batch_options& options);
 
+    /// So many deliveries may wait, whatever the consumer's limits on their number and bytes.
+    std::size_t capacity() const { return capacity_; }
+    /// Makes room for twice the demand, so that batches can arrive while all handlers work.
+    void reserve(std::uint16_t demand) { capacity_ = std::max(capacity_, std::size_t{2} * demand); }
+
     /// Calls back with the next batch, or with the consumer's end once no delivery is left.
     void next(operation_id operation, batch_waiters::done_callback done);
     /// The next batch as it is now; empty if no delivery is ready.
@@ -44,8 +50,10 @@ class batch_collector {
 
     consumer_core& consumer_;
     batch_options options_;
+    std::size_t capacity_ = 0;
     batch_waiters waiters_;
-    delivery_id last_single_; ///< the deliveries up to this one are from batches that were split
+    time_point waiting_since_{}; ///< without a break, for any handler
+    delivery_id last_single_;    ///< the deliveries up to this one are from batches that were split
     asio::steady_timer timer_;
     bool is_timer_armed_ = false;
 };

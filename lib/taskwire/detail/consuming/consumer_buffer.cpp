@@ -23,7 +23,7 @@ constexpr std::size_t delivery_overhead = 256;
 void consumer_core::pace() {
     const bool is_full = ready_.size() > 1 && (ready_.size() > what_.options.delivery_count_max ||
                                                ready_bytes_ > what_.options.delivery_bytes_max);
-    if (!is_full)
+    if (!is_full || has_room_for_batch())
         return let_input_go();
     if (!std::exchange(holds_input_up_, true))
         channel_->owner().hold_input_up(true);
@@ -85,12 +85,12 @@ void consumer_core::drop_stale_deliveries() {
     notify_pool();
 }
 
-/// The other half of the limits is room for what arrives while a handler runs.
-bool consumer_core::is_saturated() const {
-    const consumer_options& limits = options();
-    if (ready_.size() > limits.delivery_count_max / 2 ||
-        ready_bytes_ > limits.delivery_bytes_max / 2)
-        return true;
+bool consumer_core::has_room_for_batch() const {
+    return batches_ && ready_.size() < batches_->capacity();
+}
+
+/// The first count is an upper bound of the second, and much cheaper.
+bool consumer_core::is_prefetch_used_up() const {
     const auto& machine = channel_->owner().machine();
     return prefetch_sent_ != 0 && machine.unacknowledged_count(channel_->id()) >= prefetch_sent_ &&
            machine.used_prefetch(channel_->id()) >= prefetch_sent_;

@@ -232,7 +232,7 @@ void consumer_core::on_delivery(const proto::event::delivery& arrived) {
     const bool is_too_many = ready_.size() >= what_.options.delivery_count_max;
     const bool is_too_large =
         !ready_.empty() && ready_bytes_ + message.size() > what_.options.delivery_bytes_max;
-    if (!is_paced && (is_too_many || is_too_large)) [[unlikely]] {
+    if (!is_paced && (is_too_many || is_too_large) && !has_room_for_batch()) [[unlikely]] {
         overflow(is_too_many, message.size());
         if (ended_)
             return;

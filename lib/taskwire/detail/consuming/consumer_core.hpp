@@ -130,8 +130,7 @@ class consumer_core : public std::enable_shared_from_this<consumer_core> {
     /// Undoes `take`. The messages must be in order, and at least one.
     void take_back(std::vector<delivery> messages);
     const proto::ring<delivery>& ready() const { return ready_; }
-    /// Should waiting deliveries be taken, because the prefetch or the limits allow no more?
-    bool is_saturated() const;
+    bool is_prefetch_used_up() const;
     /// The options of the first call apply.
     void collect_batches(const batch_options& options);
     /// Only after `collect_batches`.
@@ -229,6 +228,7 @@ class consumer_core : public std::enable_shared_from_this<consumer_core> {
     // consumer_buffer.cpp
     void drop_stale_deliveries();
     void overflow(bool is_too_many, std::size_t delivery_size);
+    bool has_room_for_batch() const;
     void pace();
     void let_input_go();
     void recall_lent_deliveries() const;

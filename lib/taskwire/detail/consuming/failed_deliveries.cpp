@@ -26,8 +26,10 @@ failed_deliveries::failed_deliveries(std::shared_ptr<consumer_core> consumer,
       options_(options),
       schedule_(std::make_shared<requeue_schedule>(consumer_, options)) {}
 
-std::string failed_deliveries::report(const handler_failure& thrown) const {
-    const auto text = describe(thrown.to_failure());
+std::string failed_deliveries::report(const handler_failure& thrown, std::size_t batch_size) const {
+    auto text = describe(thrown.to_failure());
+    if (batch_size > 1)
+        text += " (in a batch of " + std::to_string(batch_size) + ")";
     if (!consumer_->queue().records().on_log)
         return printable("the consumer of '" + consumer_->queue_name() + "': " + text);
     log(consumer_->queue(), log_level::warning, text, "queue " + consumer_->queue_name());

@@ -48,7 +48,7 @@ class failed_deliveries : public std::enable_shared_from_this<failed_deliveries>
     void set_error_reply(error_reply reply) { error_reply_ = std::move(reply); }
 
     /// Logs an exception. If there is no log, it returns the line for stderr.
-    std::string report(const handler_failure& thrown) const;
+    std::string report(const handler_failure& thrown, std::size_t batch_size = 1) const;
     /// Settles the delivery or batch of a handler that has thrown, or holds it for a retry. It may
     /// first ask the broker whether the queue is a stream. `has_failed_before` refers to the
     /// handler's previous call.

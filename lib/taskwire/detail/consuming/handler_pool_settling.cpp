@@ -51,7 +51,7 @@ bool handler_pool::acknowledge(const delivery& task) {
 asio::awaitable<void> handler_pool::on_thrown(place& mine, std::vector<delivery>& batch,
                                               std::exception_ptr thrown) {
     const handler_failure fault{thrown};
-    if (const auto line = failed_->report(fault); !line.empty())
+    if (const auto line = failed_->report(fault, batch.size()); !line.empty())
         print_to_stderr(line);
     const bool has_failed_before = std::exchange(mine.has_failed, true);
     const auto start = [&](consumer_core&, operation_id operation, auto done) {

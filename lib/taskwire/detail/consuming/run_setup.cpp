@@ -34,16 +34,20 @@ failure set_up_run(consumer_core& consumer, std::uint16_t handler_count,
     const auto demand = demand_of(handler_count, batching);
     if (!consumer.prefetches(demand)) {
         if (!consumer.may_overlap() || (batching && keeps_order(consumer)))
-            return invalid_options(
-                std::string{batching ? "batch_options::size_max, for each handler,"
-                                     : "run_options::concurrency"} +
-                " is above the consumer's prefetch_count: raise that to " + std::to_string(demand));
+            return invalid_options(std::string{batching
+                                                   ? "batch_options::size_max, for each handler,"
+                                                   : "run_options::concurrency"} +
+                                   " is above the consumer's prefetch_count, and this consumer "
+                                   "cannot safely subscribe again: raise that to " +
+                                   std::to_string(demand));
         // Delayed acknowledgements can take up half of the prefetch. A refusal ends the consumer.
         const std::size_t factor = consumer.options().ack_delay.count() > 0 ? 2 : 1;
         consumer.set_prefetch(as_prefetch(factor * demand), 0, [](const failure&) {});
     }
-    if (batching)
+    if (batching) {
         consumer.collect_batches(*batching);
+        consumer.batches().reserve(demand);
+    }
     return {};
 }
 
