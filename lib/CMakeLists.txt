@@ -13,6 +13,7 @@ set(client_sources
     taskwire/failure.cpp
     taskwire/message.cpp
     taskwire/message_properties.cpp
+    taskwire/observer.cpp
     taskwire/printing.cpp
     taskwire/publisher.cpp
     taskwire/trace_context.cpp
@@ -51,6 +52,7 @@ set(client_sources
     taskwire/detail/consuming/run_setup.cpp
     taskwire/detail/publishing/confirm_watch.cpp
     taskwire/detail/publishing/flush_timer.cpp
+    taskwire/detail/publishing/observing.cpp
     taskwire/detail/publishing/publisher_closing.cpp
     taskwire/detail/publishing/publisher_core.cpp
     taskwire/detail/recovery/client_actions.cpp

@@ -4,6 +4,7 @@
 #include <functional>
 
 #include <taskwire/detail/blocking/blocking_states.hpp>
+#include <taskwire/detail/publishing/observing.hpp>
 
 namespace taskwire::blocking {
 
@@ -16,11 +17,14 @@ using detail::rpc_core;
 
 // --- publisher
 
-publish_outcome publisher::publish(const spec::basic::publish& method,
-                                   const spec::basic::properties& properties, body_view body,
-                                   timeout within) const {
-    blocking_call call{state_, within};
-    auto& core = state_->core();
+namespace {
+
+template <class State>
+publish_outcome
+publish_and_wait(const std::shared_ptr<State>& state, const spec::basic::publish& method,
+                 const spec::basic::properties& properties, body_view body, timeout within) {
+    blocking_call call{state, within};
+    auto& core = state->core();
     publish_outcome outcome;
     const bool in_time = call.await(
         core,
@@ -36,6 +40,37 @@ publish_outcome publisher::publish(const spec::basic::publish& method,
         call.waited_for(was_sent ? "the confirm" : "a connection with room for the message")};
     core.watch_reading(outcome);
     return outcome;
+}
+
+/// Shows a message to the observer before the loop is locked, and then calls
+/// `publish(properties, observation)`. If that throws, the message was not sent.
+template <class Publish>
+auto observe_and_publish(const detail::records& client, observed_publish message,
+                         const Publish& publish) {
+    auto observation = detail::begin_publish(client, message);
+    try {
+        return publish(message.properties(), observation);
+    } catch (const error& fault) {
+        observation.end({publish_outcome::kind::refused, fault.code(), fault.what()});
+        throw;
+    }
+}
+
+} // namespace
+
+publish_outcome publisher::publish(const spec::basic::publish& method,
+                                   const spec::basic::properties& properties, body_view body,
+                                   timeout within) const {
+    const auto& client = detail::require_state(state_).core().queue().records();
+    if (!client.on_publish)
+        return publish_and_wait(state_, method, properties, body, within);
+    return observe_and_publish(
+        client, {method, properties, body},
+        [&](const spec::basic::properties& sent, publish_observation& observation) {
+            auto outcome = publish_and_wait(state_, method, sent, body, within);
+            detail::end_publish(observation, outcome);
+            return outcome;
+        });
 }
 
 void publisher::close(timeout within) const {
@@ -75,28 +110,41 @@ batch::batch(publisher through) : through_(std::move(through)), tally_(std::make
 std::uint64_t batch::publish(const spec::basic::publish& method,
                              const spec::basic::properties& properties, body_view body,
                              timeout within) const {
-    blocking_call call{through_.state_, within};
-    auto& through = *through_.state_;
-    auto& core = through.core();
-    auto counts = tally_; // like the call, it outlives a global batch
-    if (!core.admits(0)) {
-        through.halves.on_wait();
-        call.demand("a connection with room for the message", core,
-                    std::bind_front(&publisher_core::ready, &core));
-    }
-    const auto index = counts->published++;
-    try {
-        core.publish(method, properties, detail::offered_body{body}, 0,
-                     [to = std::move(counts), index](publish_outcome&& outcome) {
-                         to->note(index, std::move(outcome));
-                     });
-    } catch (...) { // there was no memory for it
-        --tally_->published;
-        throw;
-    }
-    if (!through.completes_half(core.options().unconfirmed_count_max))
-        call.linger();
-    return index;
+    const auto add = [&](const spec::basic::properties& sent, const auto& wrap_callback) {
+        blocking_call call{through_.state_, within};
+        auto& through = *through_.state_;
+        auto& core = through.core();
+        auto counts = tally_; // like the call, it outlives a global batch
+        if (!core.admits(0)) {
+            through.halves.on_wait();
+            call.demand("a connection with room for the message", core,
+                        std::bind_front(&publisher_core::ready, &core));
+        }
+        const auto index = counts->published++;
+        try {
+            core.publish(method, sent, detail::offered_body{body}, 0,
+                         wrap_callback([to = std::move(counts), index](publish_outcome&& outcome) {
+                             to->note(index, std::move(outcome));
+                         }));
+        } catch (...) { // there was no memory for it
+            --tally_->published;
+            throw;
+        }
+        if (!through.completes_half(core.options().unconfirmed_count_max))
+            call.linger();
+        return index;
+    };
+    const auto& client = detail::require_state(through_.state_).core().queue().records();
+    if (!client.on_publish)
+        return add(properties, std::identity{});
+    return observe_and_publish(
+        client, {method, properties, body},
+        [&](const spec::basic::properties& sent, publish_observation& observation) {
+            return add(sent, [&]<class Callback>(Callback callback) {
+                return detail::observed_callback<Callback>{std::move(callback),
+                                                           std::move(observation)};
+            });
+        });
 }
 
 std::vector<batch::unconfirmed> batch::take_unconfirmed() const {
@@ -193,8 +241,8 @@ void consumer::close(timeout within) const {
 delivery rpc_client::call(const spec::basic::publish& method,
                           const spec::basic::properties& properties, body_view body,
                           timeout within) const {
-    detail::outgoing request{method, properties, detail::offered_body{body},
-                             detail::require_state(state_).core().queue().records().bodies};
+    auto request = detail::make_outgoing(detail::require_state(state_).core().queue().records(),
+                                         method, properties, detail::offered_body{body});
     blocking_call call{state_, std::chrono::milliseconds::max()};
     auto& core = state_->core();
     const auto start = [&](operation_id operation, auto done) {

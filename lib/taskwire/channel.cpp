@@ -2,8 +2,8 @@
 
 namespace taskwire {
 
-asio::awaitable<void> channel::publish_owned(detail::outgoing message) const {
-    return publish_owned(std::move(message), asio::use_awaitable);
+asio::awaitable<void> channel::publish_owned(detail::observed_outgoing outbound) const {
+    return publish_owned(std::move(outbound), asio::use_awaitable);
 }
 
 asio::awaitable<void> channel::close() const {

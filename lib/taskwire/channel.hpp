@@ -5,6 +5,7 @@
 
 #include <taskwire/detail/async/handle.hpp>
 #include <taskwire/detail/async/initiate.hpp>
+#include <taskwire/detail/publishing/observing.hpp>
 #include <taskwire/detail/session/channel_core.hpp>
 #include <taskwire/message.hpp>
 #include <taskwire/message_properties.hpp>
@@ -93,9 +94,9 @@ class channel {
     template <class Body = std::string_view>
     asio::awaitable<void> publish(const spec::basic::publish& method,
                                   const spec::basic::properties& properties, Body&& body) const {
-        return publish_owned({detail::without_mandatory(method), properties,
-                              detail::offered_body{std::forward<Body>(body)},
-                              handle_.core()->queue().records().bodies});
+        return publish_owned(detail::make_outgoing(handle_.core()->queue().records(),
+                                                   detail::without_mandatory(method), properties,
+                                                   detail::offered_body{std::forward<Body>(body)}));
     }
     template <class Body = std::string_view, class Token = asio::use_awaitable_t<>>
     auto publish(const spec::basic::publish& method, const spec::basic::properties& properties,
@@ -116,9 +117,9 @@ class channel {
   private:
     friend class consumer;
 
-    asio::awaitable<void> publish_owned(detail::outgoing message) const;
+    asio::awaitable<void> publish_owned(detail::observed_outgoing outbound) const;
     template <class Token>
-    auto publish_owned(detail::outgoing message, Token&& token) const;
+    auto publish_owned(detail::observed_outgoing outbound, Token&& token) const;
 
     detail::handle<detail::channel_core> handle_;
 };
@@ -146,24 +147,31 @@ auto channel::publish(const spec::basic::publish& method, const spec::basic::pro
             return detail::start_here(
                 std::decay_t<Token>{std::forward<Token>(token)}, handle_.core(),
                 [&](detail::channel_core& self, detail::operation_id, auto done) {
+                    if (self.queue().records().on_publish)
+                        return done(detail::publish_unconfirmed(
+                                        self, detail::without_mandatory(method), properties,
+                                        detail::offered_body{std::forward<Body>(body)})
+                                        .code);
                     done(self.publish({detail::without_mandatory(method),
                                        detail::published_properties{method, properties}.get()},
                                       detail::offered_body{std::forward<Body>(body)})
                              .code);
                 });
     }
-    return publish_owned({detail::without_mandatory(method), properties,
-                          detail::offered_body{std::forward<Body>(body)},
-                          handle_.core()->queue().records().bodies},
+    return publish_owned(detail::make_outgoing(handle_.core()->queue().records(),
+                                               detail::without_mandatory(method), properties,
+                                               detail::offered_body{std::forward<Body>(body)}),
                          std::forward<Token>(token));
 }
 
 template <class Token>
-auto channel::publish_owned(detail::outgoing message, Token&& token) const {
+auto channel::publish_owned(detail::observed_outgoing outbound, Token&& token) const {
     return detail::initiate<>(handle_.core(), std::forward<Token>(token),
-                              [message = std::move(message)](
-                                  detail::channel_core& self, detail::operation_id,
-                                  auto done) mutable { done(self.publish(std::move(message))); });
+                              [outbound = std::move(outbound)](detail::channel_core& self,
+                                                               detail::operation_id,
+                                                               auto done) mutable {
+                                  done(detail::publish_unconfirmed(self, std::move(outbound)));
+                              });
 }
 
 template <class Token>

@@ -11,6 +11,7 @@
 
 #include <taskwire/connect_options.hpp>
 #include <taskwire/failure.hpp>
+#include <taskwire/observer.hpp>
 #include <taskwire/proto/recovery.hpp>
 
 namespace taskwire {
@@ -102,6 +103,8 @@ class client_options {
     /// off, so a frozen node is left to the heartbeat timeout.
     /// Like any reconnect, this costs the client its exclusive queues and unsettled deliveries.
     bool leave_silent_node = false;
+    /// Sees each publish and each call of a handler, for tracing and metrics.
+    taskwire::observer observer;
 };
 
 } // namespace taskwire

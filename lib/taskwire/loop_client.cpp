@@ -3,6 +3,7 @@
 #include <taskwire/loop_client.hpp>
 
 #include <taskwire/channel.hpp>
+#include <taskwire/detail/consuming/handler_observer.hpp>
 #include <taskwire/detail/loop/loop_state.hpp>
 
 namespace taskwire {
@@ -174,8 +175,12 @@ loop_client::consumer_id loop_client::consume(std::string_view queue,
     require_argument(!options.on_demand, "a loop_client has no on_demand; set prefetch_count");
     const auto delivery_key = self.loop.keep(std::move(on_delivery));
     detail::loop_consumers::handlers program;
-    program.on_delivery = [delivery_key](delivery&& message) {
-        dispatch_queue::get(delivery_key)->call_in_place(std::move(message));
+    const detail::handler_observer observer{self.core.client().queue().records(),
+                                            std::string{queue}};
+    program.on_delivery = [delivery_key, observer](delivery&& message) {
+        observer.call({&message, 1}, [&] {
+            dispatch_queue::get(delivery_key)->call_in_place(std::move(message));
+        });
     };
     program.on_end = [&self, delivery_key, end_key = self.loop.keep(std::move(on_end)),
                       name = std::string{queue}](const failure& reason) {

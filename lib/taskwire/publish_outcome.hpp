@@ -13,11 +13,14 @@
 namespace taskwire {
 
 class publish_outcome;
+template <class Result>
+class observation;
 
 namespace detail {
 class publisher_core;
 /// Null unless the outcome is a failure that is reported if it stays unread. This does not read it.
 inline failure_notice* notice_of(const publish_outcome& outcome);
+void end_with_copy(observation<publish_outcome>& observation, const publish_outcome& outcome);
 } // namespace detail
 
 /// The outcome of a published message: always one of the five of `proto::outcome`.
@@ -61,6 +64,7 @@ class publish_outcome {
     friend class detail::publisher_core;
     friend class publisher;
     friend detail::failure_notice* detail::notice_of(const publish_outcome& outcome);
+    friend void detail::end_with_copy(observation<publish_outcome>&, const publish_outcome&);
 
     /// Of a message that was not confirmed.
     struct details {

@@ -5,6 +5,7 @@
 
 #include <taskwire/connection.hpp>
 #include <taskwire/detail/consuming/settling.hpp>
+#include <taskwire/detail/publishing/observing.hpp>
 #include <taskwire/detail/publishing/publisher_core.hpp>
 #include <taskwire/message.hpp>
 #include <taskwire/settle_result.hpp>
@@ -41,8 +42,12 @@ class publisher : public detail::settling<publisher> {
     asio::awaitable<publish_outcome> publish(const spec::basic::publish& method,
                                              const spec::basic::properties& properties,
                                              Body&& body) const {
-        return publish_owned({method, properties, detail::offered_body{std::forward<Body>(body)},
-                              handle_.core()->queue().records().bodies});
+        const auto& client = handle_.core()->queue().records();
+        if (client.on_publish)
+            return observe_and_publish(method, properties,
+                                       detail::offered_body{std::forward<Body>(body)});
+        return publish_owned(
+            {method, properties, detail::offered_body{std::forward<Body>(body)}, client.bodies});
     }
     template <class Body = std::string_view, class Token = asio::use_awaitable_t<>>
     auto publish(const spec::basic::publish& method, const spec::basic::properties& properties,
@@ -55,7 +60,7 @@ class publisher : public detail::settling<publisher> {
     asio::awaitable<publish_outcome> publish_again(const publish_outcome& unconfirmed) const;
     template <class Token = asio::use_awaitable_t<>>
     auto publish_again(const publish_outcome& unconfirmed, Token&& token) const {
-        return publish_owned(message_of(unconfirmed), std::forward<Token>(token));
+        return publish_observed(message_of(unconfirmed), std::forward<Token>(token));
     }
 
     /// Completes with (error) as soon as the next message could be sent at once.
@@ -93,10 +98,25 @@ class publisher : public detail::settling<publisher> {
         : handle_(std::move(handle)) {}
 
   private:
-    static detail::outgoing message_of(const publish_outcome& unconfirmed);
+    detail::observed_outgoing message_of(const publish_outcome& unconfirmed) const;
     asio::awaitable<publish_outcome> publish_owned(detail::outgoing message) const;
     template <class Token>
-    auto publish_owned(detail::outgoing message, Token&& token) const;
+    auto publish_observed(detail::observed_outgoing outbound, Token&& token) const;
+    /// For a client with an observer.
+    asio::awaitable<publish_outcome> observe_and_publish(const spec::basic::publish& method,
+                                                         const spec::basic::properties& properties,
+                                                         const detail::offered_body& body) const;
+    /// The same on the strand.
+    template <class Done>
+    TASKWIRE_INLINE static void
+    observe_and_publish(detail::publisher_core& core, const spec::basic::publish& method,
+                        const spec::basic::properties& properties, const detail::offered_body& body,
+                        detail::operation_id operation, Done done) {
+        observed_publish observed{method, properties, body.bytes()};
+        detail::observed_callback<Done> callback{
+            std::move(done), detail::begin_publish(core.queue().records(), observed)};
+        core.publish(method, observed.properties(), body, operation, std::move(callback));
+    }
     friend class detail::settling<publisher>; // for what `request` of basic.get has brought
     template <class Method, class Token>
     auto settle(delivery_id which, const Method& method, Token&& token) const {
@@ -142,22 +162,31 @@ auto publisher::publish(const spec::basic::publish& method,
             return detail::start_here(
                 std::decay_t<Token>{std::forward<Token>(token)}, handle_.core(),
                 [&](detail::publisher_core& self, detail::operation_id operation, auto done) {
+                    if (self.queue().records().on_publish)
+                        return observe_and_publish(self, method, properties,
+                                                   detail::offered_body{std::forward<Body>(body)},
+                                                   operation, std::move(done));
                     self.publish(method, properties, detail::offered_body{std::forward<Body>(body)},
                                  operation, std::move(done));
                 });
     }
-    return publish_owned({method, properties, detail::offered_body{std::forward<Body>(body)},
-                          handle_.core()->queue().records().bodies},
-                         std::forward<Token>(token));
+    return publish_observed(detail::make_outgoing(handle_.core()->queue().records(), method,
+                                                  properties,
+                                                  detail::offered_body{std::forward<Body>(body)}),
+                            std::forward<Token>(token));
 }
 
 template <class Token>
-auto publisher::publish_owned(detail::outgoing message, Token&& token) const {
+auto publisher::publish_observed(detail::observed_outgoing outbound, Token&& token) const {
     return detail::initiate_value<publish_outcome>(
         handle_.core(), std::forward<Token>(token),
-        [message = std::move(message)](detail::publisher_core& self, detail::operation_id operation,
-                                       auto done) mutable {
-            self.publish(std::move(message), operation, std::move(done));
+        [outbound = std::move(outbound)](detail::publisher_core& self,
+                                         detail::operation_id operation, auto done) mutable {
+            if (!outbound.observation)
+                return self.publish(std::move(outbound.message), operation, std::move(done));
+            self.publish(std::move(outbound.message), operation,
+                         detail::observed_callback<decltype(done)>{
+                             std::move(done), std::move(outbound.observation)});
         });
 }
 

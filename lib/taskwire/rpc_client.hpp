@@ -41,8 +41,9 @@ class rpc_client {
     auto call_within(std::chrono::milliseconds longest, const spec::basic::publish& method,
                      const spec::basic::properties& properties, Body&& body,
                      Token&& token = {}) const {
-        return call_owned({method, properties, detail::offered_body{std::forward<Body>(body)},
-                           handle_.core()->queue().records().bodies},
+        return call_owned(detail::make_outgoing(handle_.core()->queue().records(), method,
+                                                properties,
+                                                detail::offered_body{std::forward<Body>(body)}),
                           longest, std::forward<Token>(token));
     }
 
@@ -63,7 +64,7 @@ class rpc_client {
 
   private:
     template <class Token>
-    auto call_owned(detail::outgoing request, std::chrono::milliseconds longest,
+    auto call_owned(detail::observed_outgoing request, std::chrono::milliseconds longest,
                     Token&& token) const {
         return detail::initiate<delivery>(
             handle_.core(), std::forward<Token>(token),

@@ -101,6 +101,7 @@ work_queue work_queue::open(const client& on, std::string_view name,
 
 template <class Result>
 pending<Result> work_queue::start(detail::task_request request) const {
+    request = detail::require_state(state_).core().observed(std::move(request));
     pending<Result> started;
     started.queue_ = state_;
     started.task_ = std::make_shared<detail::blocking_task>();

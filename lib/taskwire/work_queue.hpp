@@ -51,7 +51,7 @@ class work_queue {
     auto submit(body_view body, const task_options& options = {}, Token&& token = {}) const {
         return detail::initiate<std::string>(
             handle_.core(), std::forward<Token>(token),
-            [task = request{request::kind::submit, body, options}](
+            [task = handle_.core()->observed({request::kind::submit, body, options})](
                 core& self, detail::operation_id operation, auto done) mutable {
                 self.start(std::move(task), operation,
                            [&self, done = std::move(done)](const failure& fault,
@@ -68,7 +68,7 @@ class work_queue {
     auto call(body_view body, const task_options& options = {}, Token&& token = {}) const {
         return detail::initiate<task_result>(
             handle_.core(), std::forward<Token>(token),
-            [task = request{request::kind::call, body, options}](
+            [task = handle_.core()->observed({request::kind::call, body, options})](
                 core& self, detail::operation_id operation, auto done) mutable {
                 self.start(std::move(task), operation,
                            [&self, done = std::move(done)](const failure& fault,

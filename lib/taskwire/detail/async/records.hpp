@@ -15,6 +15,7 @@
 #include <taskwire/detail/async/body_pool.hpp>
 #include <taskwire/detail/async/unread_failures.hpp>
 #include <taskwire/log.hpp>
+#include <taskwire/observer.hpp>
 
 namespace taskwire::detail {
 
@@ -49,7 +50,7 @@ struct connection_status {
 
 /// What outlasts the sessions of a client, and is written by all cores on them.
 ///
-/// *Thread safety*: only on the strand, except for `status` and `bodies`.
+/// *Thread safety*: only on the strand, except for `status`, `bodies` and the observer.
 struct records {
     void configure(const connect_options& options) {
         names.set_count(options.queue_names_kept);
@@ -58,12 +59,20 @@ struct records {
         flush_timeout = options.flush_timeout;
         saves_at_delivery_limit = options.save_at_delivery_limit;
     }
+    /// Call it before the client has a handle.
+    void set_observer(observer hooks) {
+        on_publish = std::move(hooks.on_publish);
+        if (hooks.on_handler)
+            on_handler = std::make_shared<decltype(hooks.on_handler)>(std::move(hooks.on_handler));
+    }
 
     counters counted; ///< but for those "at present", which the session knows
     kept_names names;
     body_pool bodies;
     std::set<std::string> warned_queues; ///< in which a close has cost unseen messages an attempt
     log_callback on_log;
+    decltype(observer::on_publish) on_publish;
+    std::shared_ptr<const decltype(observer::on_handler)> on_handler; ///< null if it is empty
     std::string who; ///< the present connection, for the log
     std::chrono::milliseconds flush_timeout{};
     std::size_t flush_count = 0; ///< of flushes in progress

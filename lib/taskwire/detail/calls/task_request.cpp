@@ -24,6 +24,25 @@ task_request::task_request(kind operation_kind, std::string_view bytes, const ta
         start.at = std::max(*start.at, std::chrono::system_clock::time_point{});
 }
 
+void task_request::observe(const records& client, std::string_view queue) {
+    if (!client.on_publish)
+        return;
+    const spec::basic::publish method{.routing_key = queue};
+    spec::basic::properties properties{.priority = priority};
+    if (!id.empty())
+        properties.message_id = id;
+    if (!type.empty())
+        properties.type = type;
+    if (!content_type.empty())
+        properties.content_type = content_type;
+    if (!headers.empty())
+        properties.headers = headers.view();
+    observed_publish observed{method, properties, body};
+    observation = begin_publish(client, observed);
+    if (observed.is_changed())
+        headers = observed.headers();
+}
+
 failure task_request::check() const {
     constexpr std::chrono::years delay_max{100};
     constexpr std::chrono::days ttl_max{3650}; // RabbitMQ closes the channel for more

@@ -3,7 +3,7 @@
 #include <string>
 #include <string_view>
 
-#include <taskwire/detail/session/outgoing.hpp>
+#include <taskwire/detail/publishing/observing.hpp>
 #include <taskwire/detail/task_format/message_builder.hpp>
 #include <taskwire/failure.hpp>
 #include <taskwire/task.hpp>
@@ -18,6 +18,8 @@ struct task_request {
     task_request() = default;
     task_request(kind operation_kind, std::string_view bytes, const task_options& options);
 
+    /// Shows the task to the observer, if there is one. Call it in the context of the program.
+    void observe(const records& client, std::string_view queue);
     /// Fails if the options are out of range, or contradict each other.
     failure check() const;
     std::chrono::milliseconds timeout_or(std::chrono::milliseconds fallback) const;
@@ -37,6 +39,7 @@ struct task_request {
     std::optional<std::uint8_t> priority;
     /// True if a thread waits in `submit` or `call`, so that a failure cannot go unnoticed.
     bool blocks_thread = false;
+    publish_observation observation; ///< ends with the confirm, also for a call
 };
 
 } // namespace taskwire::detail

@@ -67,19 +67,26 @@ void work_queue_core::open(operation_id operation, result_callback done) {
     start({}, operation, std::move(done));
 }
 
+failure work_queue_core::refusal_of(const task_request& request, bool waits_for_room) const {
+    if (state_ != state::open)
+        return refusal_;
+    if (auto fault = request.check())
+        return fault;
+    if (!waits_for_room && tasks_.size() >= options_.task_count_max)
+        return failure_with(errc::window_full, "see work_queue_options::task_count_max");
+    if (!waits_for_room && unconfirmed_bytes_ != 0 &&
+        unconfirmed_bytes_ + request.body.size() > options_.unconfirmed_bytes_max)
+        return failure_with(errc::window_full, "see work_queue_options::unconfirmed_bytes_max");
+    return {};
+}
+
 void work_queue_core::start(task_request request, operation_id operation, result_callback done,
                             bool waits_for_room) {
-    if (state_ != state::open)
-        return done(refusal_, {});
-    if (const auto fault = request.check())
-        return done(fault, {});
-    if (!waits_for_room && tasks_.size() >= options_.task_count_max)
-        return done(failure_with(errc::window_full, "see work_queue_options::task_count_max"), {});
+    if (const auto refusal = refusal_of(request, waits_for_room)) {
+        end_publish(request.observation, refusal, /*was_sent=*/false);
+        return done(refusal, {});
+    }
     const auto size = request.body.size();
-    if (!waits_for_room && unconfirmed_bytes_ != 0 &&
-        unconfirmed_bytes_ + size > options_.unconfirmed_bytes_max)
-        return done(
-            failure_with(errc::window_full, "see work_queue_options::unconfirmed_bytes_max"), {});
     if (request.id.empty())
         request.id = uuids_.next();
     request.timeout = request.timeout_or(options_.timeout);
@@ -256,6 +263,7 @@ void work_queue_core::on_outcome(task_number number, const publish_outcome& outc
     task.publishing = 0;
     if (outcome.confirmed()) {
         task.arrived = arrival::confirmed;
+        task.request.observation.end(outcome);
         unconfirmed_bytes_ -= std::exchange(task.request.body, {}).size();
         progress_waiters_.complete_all({});
         if (std::exchange(task.is_flushed, false))

@@ -30,6 +30,12 @@ class work_queue_core : public std::enable_shared_from_this<work_queue_core> {
     const strand& get_strand() const { return client_->get_strand(); }
     completion_queue& queue() const { return client_->queue(); }
 
+    /// Shows a task to the observer before `start`. Any thread may call this.
+    task_request observed(task_request request) const {
+        request.observe(queue().records(), topology_.queue());
+        return request;
+    }
+
     void open(operation_id operation, result_callback done);
     /// The result of a submit has only the id. With `waits_for_room`, this task may exceed the
     /// limits; the caller must then wait while `is_overfull` is true.
@@ -83,6 +89,7 @@ class work_queue_core : public std::enable_shared_from_this<work_queue_core> {
     template <class Member, class... Bound>
     auto deferred(Member member, Bound... bound);
 
+    failure refusal_of(const task_request& request, bool waits_for_room) const;
     void advance();
     std::optional<work_queue_topology::declaration> next_declaration(task_number number,
                                                                      const task_request& task);

@@ -30,6 +30,11 @@ void work_queue_core::complete(task_map::iterator position, const failure& fault
         flush_.on_outcome(/*is_answer=*/!fault);
     if (fault && task.arrived == arrival::confirmed)
         result = task_result{task.request.id};
+    if (fault)
+        end_publish(task.request.observation, fault,
+                    task.arrived == arrival::unknown || task.publishing != 0);
+    else // a reply has overtaken the confirm
+        task.request.observation.end(publish_outcome{publish_outcome::kind::confirmed});
     auto done = std::move(task.done);
     tasks_.erase(position);
     done.call_in_place(fault, std::move(result));

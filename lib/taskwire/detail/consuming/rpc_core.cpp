@@ -37,18 +37,27 @@ void rpc_core::bind(std::shared_ptr<channel_core> channel) {
     send_waiting();
 }
 
-void rpc_core::call(outgoing request, std::chrono::milliseconds longest, operation_id operation,
-                    delivery_callback done) {
+failure rpc_core::refusal_of(const outgoing& request) const {
     if (request.fault() != errc{})
-        return done(failure_with(request.fault(), request.fault_text()), {});
+        return failure_with(request.fault(), request.fault_text());
     if (consumer_->has_ended())
-        return done(consumer_->ended(), {});
+        return consumer_->ended();
     if (calls_.size() >= options_.call_count_max)
-        return done(failure_with(errc::window_full, "see rpc_options::call_count_max"), {});
-    const auto size = request.body().size();
-    if (waiting_bytes_ != 0 && waiting_bytes_ + size > options_.waiting_bytes_max)
-        return done(failure_with(errc::window_full, "see rpc_options::waiting_bytes_max"), {});
-    calls_.add({deadline_after(longest), operation, std::move(done), std::move(request)});
+        return failure_with(errc::window_full, "see rpc_options::call_count_max");
+    if (waiting_bytes_ != 0 && waiting_bytes_ + request.body().size() > options_.waiting_bytes_max)
+        return failure_with(errc::window_full, "see rpc_options::waiting_bytes_max");
+    return {};
+}
+
+void rpc_core::call(observed_outgoing request, std::chrono::milliseconds longest,
+                    operation_id operation, delivery_callback done) {
+    if (const auto refusal = refusal_of(request.message)) {
+        end_publish(request.observation, refusal, /*was_sent=*/false);
+        return done(refusal, {});
+    }
+    const auto size = request.message.body().size();
+    calls_.add({deadline_after(longest), operation, std::move(done), std::move(request.message),
+                std::move(request.observation)});
     waiting_bytes_ += size;
     calls_.watch_deadlines(*this, &rpc_core::expire);
     send_waiting();
@@ -60,8 +69,10 @@ void rpc_core::send_waiting() {
         if (next == calls_.end() || !channel_ || !channel_->is_writable(options_.unsent_bytes_max))
             return;
         last_sent_ = next->first;
-        if (const auto fault = send(next->first, next->second))
+        if (const auto fault = send(next->first, next->second)) {
+            end_publish(next->second.observation, fault, /*was_sent=*/false);
             complete(next, fault);
+        }
     }
 }
 
@@ -93,6 +104,7 @@ void rpc_core::on_reply(delivery reply) {
     const auto found = find_sent(properties);
     if (found == calls_.end())
         return log(queue(), log_level::debug, "dropped a reply that no call waits for");
+    found->second.observation.end(publish_outcome{publish_outcome::kind::confirmed});
     const auto why = properties.headers.value_or(table_view{}).find(call_error_header);
     if (why)
         complete(found, failure_with(errc::call_failed, printable(why->as_string().value_or(""))));
@@ -123,6 +135,8 @@ void rpc_core::end(const failure& why) {
 void rpc_core::complete(call_map::iterator which, const failure& what, delivery reply) {
     pending& ended = which->second;
     waiting_bytes_ -= ended.request.body().size();
+    if (what)
+        end_publish(ended.observation, what, is_sent(which->first));
     auto done = std::move(ended.done);
     calls_.erase(which);
     done.call_in_place(what, std::move(reply));

@@ -4,7 +4,7 @@
 
 #include <taskwire/detail/consuming/call_table.hpp>
 #include <taskwire/detail/consuming/consumer_core.hpp>
-#include <taskwire/detail/session/outgoing.hpp>
+#include <taskwire/detail/publishing/observing.hpp>
 #include <taskwire/rpc_options.hpp>
 
 namespace taskwire::detail {
@@ -28,7 +28,7 @@ class rpc_core : public std::enable_shared_from_this<rpc_core> {
     const rpc_options& options() const { return options_; }
     const final_reason& why_ended() const { return consumer_->why_ended(); }
 
-    void call(outgoing request, std::chrono::milliseconds longest, operation_id operation,
+    void call(observed_outgoing request, std::chrono::milliseconds longest, operation_id operation,
               delivery_callback done);
     void close(operation_id operation, close_callback done);
     /// The last handle is gone: closes when the last call has ended.
@@ -52,9 +52,11 @@ class rpc_core : public std::enable_shared_from_this<rpc_core> {
         operation_id operation = 0;
         delivery_callback done;
         outgoing request; ///< until it is sent
+        publish_observation observation;
     };
     using call_map = call_table<pending>;
 
+    failure refusal_of(const outgoing& request) const;
     void send_waiting();
     failure send(call_id id, pending& which);
     bool is_sent(call_id id) const { return id <= last_sent_; }

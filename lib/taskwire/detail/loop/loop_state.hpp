@@ -4,6 +4,7 @@
 
 #include <taskwire/detail/async/process.hpp>
 #include <taskwire/detail/loop/loop_core.hpp>
+#include <taskwire/detail/publishing/observing.hpp>
 #include <taskwire/loop_client.hpp>
 #include <taskwire/printable.hpp>
 
@@ -97,9 +98,23 @@ struct loop_client::state {
     void publish(std::uint64_t number, const spec::basic::publish& method,
                  const spec::basic::properties& properties, body_view body,
                  callback<publish_outcome> on_outcome) {
-        detail::outgoing message{method, properties, detail::offered_body{body},
-                                 core.client().queue().records().bodies};
-        const auto key = loop.keep(on_outcome ? std::move(on_outcome) : outcome_reporter(method));
+        const auto& client = core.client().queue().records();
+        if (!on_outcome)
+            on_outcome = outcome_reporter(method);
+        if (!client.on_publish)
+            return post_message(number,
+                                {method, properties, detail::offered_body{body}, client.bodies},
+                                std::move(on_outcome));
+        auto outbound =
+            detail::observe_and_encode(client, method, properties, detail::offered_body{body});
+        post_message(number, std::move(outbound.message),
+                     detail::observed_callback<callback<publish_outcome>>{
+                         std::move(on_outcome), std::move(outbound.observation)});
+    }
+
+    template <std::invocable<publish_outcome> Callback>
+    void post_message(std::uint64_t number, detail::outgoing&& message, Callback&& on_outcome) {
+        const auto key = loop.keep(std::forward<Callback>(on_outcome));
         const auto done = [this, key](publish_outcome&& outcome) {
             if (outcome.confirmed())
                 ++unreported_confirm_count;

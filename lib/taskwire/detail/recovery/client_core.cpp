@@ -69,6 +69,7 @@ client_core::client_core(std::shared_ptr<completion_queue> queue, client_options
       timer_(queue_->get_strand()),
       requests_(*this) {
     queue_->records().configure(options_.connect);
+    queue_->records().set_observer(std::exchange(options_.observer, {}));
     if (options_.leave_silent_node && options_.connect.endpoints.size() > 1 &&
         options_.recovery.reconnect_for != std::chrono::milliseconds::zero())
         confirm_watch_ =

@@ -23,7 +23,8 @@ inline bool is_direct_reply(const spec::basic::publish& method) {
 /// *Lifetimes*: it refers to the given properties, and copies them only if their mode changes.
 class published_properties {
   public:
-    published_properties(const spec::basic::publish& method, const spec::basic::properties& given)
+    TASKWIRE_INLINE published_properties(const spec::basic::publish& method,
+                                         const spec::basic::properties& given)
         : given_(given) {
         if (given.delivery_mode == delivery_mode::omitted)
             changed_.emplace(given).delivery_mode.reset();
