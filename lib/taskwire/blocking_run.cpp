@@ -6,6 +6,7 @@
 #include <vector>
 
 #include <taskwire/detail/blocking/blocking_states.hpp>
+#include <taskwire/detail/consuming/handler_observer.hpp>
 #include <taskwire/detail/consuming/handler_pool.hpp>
 #include <taskwire/detail/consuming/run_setup.hpp>
 
@@ -33,6 +34,7 @@ class consumer::runner {
         if (batching)
             if (const auto refusal = detail::set_up_run(core(), handler_count, batching))
                 throw error{refusal};
+        observer_ = {core().queue().records(), core().queue_name()};
         count_runners(+1);
     }
     runner(const runner&) = delete;
@@ -143,7 +145,7 @@ class consumer::runner {
     std::exception_ptr call_handler(const handler_function& handler,
                                     detail::delivery_span batch) const {
         try {
-            handler(batch);
+            observer_.call(batch, [&] { handler(batch); });
             return nullptr;
         } catch (...) {
             if (auto thrown = std::current_exception())
@@ -226,6 +228,7 @@ class consumer::runner {
 
     const consumer source_; ///< a copy, because the caller's handle may be destroyed meanwhile
     const std::optional<batch_options> batching_;
+    detail::handler_observer observer_;
     bool has_last_batch_ = false;
     bool has_failed_ = false; ///< this thread's last call of the handler has thrown
 };

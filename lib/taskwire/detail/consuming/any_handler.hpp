@@ -7,6 +7,7 @@
 
 #include <taskwire/detail/async/initiate.hpp>
 #include <taskwire/detail/consuming/executor_work.hpp>
+#include <taskwire/detail/consuming/handler_observer.hpp>
 #include <taskwire/message.hpp>
 #include <taskwire/run_options.hpp>
 
@@ -45,12 +46,19 @@ class any_handler {
         bind<const delivery_span&>(std::move(handler), home);
     }
 
+    /// Call it before the first call.
+    void observe(handler_observer observer) {
+        observer_ = std::move(observer);
+        if (observer_)
+            call_ = observed_call_;
+    }
+
     asio::awaitable<void> operator()(delivery_span batch, response& answer) const {
-        return call_(target_.get(), batch, answer);
+        return call_(target_.get(), observer_, batch, answer);
     }
     /// The same without a coroutine, for a handler that is none.
     void call_function(delivery_span batch, response& answer) const {
-        invoke_(target_.get(), batch, answer);
+        observer_.call(batch, [&] { invoke_(target_.get(), batch, answer); });
     }
     bool replies() const { return replies_; }
     bool is_coroutine() const { return invoke_ == nullptr; }
@@ -72,7 +80,8 @@ class any_handler {
 
     template <class Argument, class Handler>
     void bind(Handler handler, const strand& home) {
-        call_ = &call<Handler, Argument>;
+        call_ = &call<Handler, Argument, false>;
+        observed_call_ = &call<Handler, Argument, true>;
         replies_ = !std::is_void_v<value_of<Handler, Argument>>;
         if constexpr (!returns_awaitable<Handler, Argument>)
             invoke_ = &invoke<Handler, Argument>;
@@ -93,21 +102,30 @@ class any_handler {
             return batch.front();
     }
 
-    template <class Handler, class Argument>
-    static asio::awaitable<void> call(void* target, delivery_span batch,
-                                      [[maybe_unused]] response& answer) {
+    /// A wrapper for the observer would cost each delivery another coroutine frame.
+    template <class Handler, class Argument, bool IsObserved>
+    static asio::awaitable<void> call(void* target, const handler_observer& observer,
+                                      delivery_span batch, [[maybe_unused]] response& answer) {
         using value = value_of<Handler, Argument>;
         static_assert(std::is_void_v<value> || std::constructible_from<response, value>,
                       "a handler returns nothing, a std::string or a taskwire::response");
         [[maybe_unused]] auto& handler = *static_cast<Handler*>(target);
-        if constexpr (returns_awaitable<Handler, Argument> && std::is_void_v<value>) {
-            co_await handler(argument_for<Argument>(batch));
-        } else if constexpr (returns_awaitable<Handler, Argument>) {
-            auto result = co_await handler(argument_for<Argument>(batch));
-            answer = response{std::move(result)};
-        } else {
-            invoke<Handler, Argument>(target, batch, answer);
+        auto observation =
+            observer.begin_if<IsObserved>(batch, returns_awaitable<Handler, Argument>);
+        try {
+            if constexpr (returns_awaitable<Handler, Argument> && std::is_void_v<value>) {
+                co_await handler(argument_for<Argument>(batch));
+            } else if constexpr (returns_awaitable<Handler, Argument>) {
+                auto result = co_await handler(argument_for<Argument>(batch));
+                answer = response{std::move(result)};
+            } else {
+                invoke<Handler, Argument>(target, batch, answer);
+            }
+        } catch (...) {
+            observation.end(std::current_exception());
+            throw;
         }
+        observation.end(nullptr);
         co_return;
     }
 
@@ -121,7 +139,10 @@ class any_handler {
     }
 
     std::shared_ptr<void> target_;
-    asio::awaitable<void> (*call_)(void*, delivery_span, response&) = nullptr;
+    asio::awaitable<void> (*call_)(void*, const handler_observer&, delivery_span,
+                                   response&) = nullptr;
+    decltype(call_) observed_call_ = nullptr;
+    handler_observer observer_;
     void (*invoke_)(void*, delivery_span, response&) = nullptr;
     asio::any_io_executor executor_;
     std::shared_ptr<executor_work> work_;

@@ -264,6 +264,7 @@ void handler_pool::note_end(const failure& why) {
 
 void run_handler(handle<consumer_core> from, any_handler handler, const run_options& options,
                  operation_id operation, close_callback done) {
+    handler.observe({from.core()->queue().records(), from.core()->queue_name()});
     std::make_shared<handler_pool>(std::move(from), std::move(handler), options)
         ->start(operation, std::move(done));
 }
