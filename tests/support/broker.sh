@@ -29,7 +29,7 @@ environment:
                            the file when it is set
   TASKWIRE_BROKER_PLUGINS  plugins to enable, separated by commas; restart and resume enable others
                            when it is set
-  TASKWIRE_BROKER_ROOT     folder of rabbitmq_root.sh or rabbitmq_conda.sh: start takes the
+  TASKWIRE_BROKER_ROOT     folder of rabbitmq_root.sh or conda_package.sh: start takes the
                            RabbitMQ that is in there
   TASKWIRE_BROKER_TLS      folder of certificates.sh: start opens a port with TLS, too; it takes
                            client certificates and the login mechanism EXTERNAL

@@ -13,9 +13,9 @@ endif()
 # The fixtures for the other RabbitMQ versions: each is installed once, and has a shared node. 4.0
 # and 4.3 come from Debian's later suites, 3.13 and 4.2 from conda-forge.
 set(support ${PROJECT_SOURCE_DIR}/tests/support)
-set(install_3.13 ${support}/rabbitmq_conda.sh 3.13)
+set(install_3.13 ${support}/conda_package.sh rabbitmq-server=3.13)
 set(install_4.0 ${support}/rabbitmq_root.sh trixie)
-set(install_4.2 ${support}/rabbitmq_conda.sh 4.2)
+set(install_4.2 ${support}/conda_package.sh rabbitmq-server=4.2)
 set(install_4.3 ${support}/rabbitmq_root.sh forky)
 
 file(MAKE_DIRECTORY ${TASKWIRE_RABBITMQ_ROOTS})
