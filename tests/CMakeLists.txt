@@ -22,8 +22,8 @@ else()
         lib/testing lib/loop lib/cluster lib/contract lib/tutorials tools tools/interop
         tools/manual stored)
     if(TASKWIRE_EXTRA_TESTS)
-        list(APPEND folders proto/oracles bench chaos everyday package package/platforms
-            checks/tidy checks/mutations checks/runner)
+        list(APPEND folders proto/oracles lib/opentelemetry bench chaos everyday package
+            package/platforms checks/tidy checks/mutations checks/runner)
     endif()
 endif()
 function(add_test_folder folder)
