@@ -41,9 +41,11 @@ publisher::observe_and_publish(const spec::basic::publish& method,
         [message = detail::outgoing{method, observed.properties(), body, client.bodies},
          observation = std::move(begun)]<class Done>(
             detail::publisher_core& self, detail::operation_id operation, Done&& done) mutable {
-            self.publish(
-                std::move(message), operation,
-                detail::observed_callback<Done>{std::forward<Done>(done), std::move(observation)});
+            const auto wrap = [&] {
+                return detail::observed_callback<Done>{std::forward<Done>(done),
+                                                       std::move(observation)};
+            };
+            self.publish(std::move(message), operation, {std::in_place, wrap});
         });
 }
 

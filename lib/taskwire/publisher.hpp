@@ -113,8 +113,11 @@ class publisher : public detail::settling<publisher> {
                         const spec::basic::properties& properties, const detail::offered_body& body,
                         detail::operation_id operation, Done done) {
         observed_publish observed{method, properties, body.bytes()};
-        detail::observed_callback<Done> callback{
-            std::move(done), detail::begin_publish(core.queue().records(), observed)};
+        detail::outcome_callback callback{
+            std::in_place, [&] {
+                return detail::observed_callback<Done>{
+                    std::move(done), detail::begin_publish(core.queue().records(), observed)};
+            }};
         core.publish(method, observed.properties(), body, operation, std::move(callback));
     }
     friend class detail::settling<publisher>; // for what `request` of basic.get has brought

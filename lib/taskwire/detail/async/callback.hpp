@@ -54,6 +54,18 @@ class sized_callback {
         }
     }
 
+    /// Takes the target that `make` returns, without moving it.
+    template <class Factory>
+    sized_callback(std::in_place_t /*tag*/, const Factory& make) {
+        using target = decltype(make());
+        if constexpr (fits<target>) {
+            ::new (static_cast<void*>(place_)) target(make());
+            table_ = &inplace_table<target>;
+        } else {
+            emplace(make());
+        }
+    }
+
     sized_callback(sized_callback&& other) noexcept { take(other); }
     sized_callback& operator=(sized_callback&& other) noexcept {
         if (this != &other) {

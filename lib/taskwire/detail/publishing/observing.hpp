@@ -26,10 +26,10 @@ TASKWIRE_INLINE publish_observation begin_publish(const records& client,
 
 /// The observer gets a copy of a watched failure, which so stays unread until the program reads it.
 inline void end_publish(publish_observation& observation, const publish_outcome& outcome) {
-    if (notice_of(outcome) == nullptr)
-        observation.end(outcome);
-    else
+    if (notice_of(outcome) != nullptr) [[unlikely]]
         end_with_copy(observation, outcome);
+    else
+        observation.end(outcome);
 }
 
 /// Ends the observation of a message whose operation has failed. The outcome is `unknown` if the
