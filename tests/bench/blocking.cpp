@@ -7,9 +7,10 @@
 #include <taskwire/blocking.hpp>
 
 #include "measure.h"
-#include "workload.hpp"
+#include "options.hpp"
 
-/// taskwire-bench-blocking: the modes `publish` and `consume` through blocking calls.
+/// taskwire-bench-blocking: the modes `publish`, `consume` and `consume-run` through blocking
+/// calls.
 ///
 /// Each channel is a thread with a publisher or a consumer of its own. The threads share a client;
 /// with "-threads" behind the mode each has its own, as it must with librabbitmq.
@@ -47,7 +48,13 @@ void consume(const blocking::client& client, const workload& what, auto& line) {
         "q", {.prefetch_count = static_cast<std::uint16_t>(what.window_of_channel()),
               .ack_delay = what.ack_delay});
     line.arrive_and_wait();
-    for (auto left = what.count / what.channels; left > 0; --left) {
+    auto left = what.count / what.channels;
+    if (what.mode == "consume-run")
+        consumer.run([&](const taskwire::delivery&) {
+            if (--left == 0)
+                client.request_stop();
+        });
+    for (; left > 0; --left) {
         const auto task = consumer.next();
         require(task && consumer.ack(*task) == taskwire::settle_result::sent);
     }
@@ -69,7 +76,7 @@ int main(int count, char** words) {
     std::vector<std::jthread> threads;
     while (threads.size() < what.channels) {
         if (!last || what.mode.ends_with("-threads"))
-            last.emplace(what.uri());
+            last.emplace(taskwire::bench::options_of(what));
         threads.emplace_back([&, client = *last] {
             if (what.mode.starts_with("publish"))
                 publish(client, what, line);

@@ -11,10 +11,12 @@
 #include <asio/io_context.hpp>
 #include <asio/thread_pool.hpp>
 
+#include <taskwire/client.hpp>
 #include <taskwire/consumer.hpp>
 #include <taskwire/publisher.hpp>
 
 #include "client.hpp"
+#include "options.hpp"
 
 /// taskwire-bench-client: our side of the measurements, through the public headers only.
 ///
@@ -32,6 +34,11 @@
 ///     roundtrip-await      the same in a coroutine: co_await next()
 ///     call                 an rpc_client's request to consumer::run, and the reply
 ///     call-bare            the same without acknowledgement and expiration
+///
+/// These go through a `client`, which can have an observer:
+///
+///     publish-client, publish-client-ready, publish-client-await   like the three above
+///     consume-client-run, consume-client-run-await   consumer::run with a function or a coroutine
 namespace taskwire::bench {
 
 void give_up(const char* what) {
@@ -75,21 +82,31 @@ awaitable<void> publish_and_wait(const publisher& to, run& all) {
         count_outcome(all, co_await to.publish(method, persistent, all.body()));
 }
 
-awaitable<void> publish(connection on, run& all) {
+awaitable<publisher> open_publisher(const connection& owner, const publisher_options& options) {
+    return publisher::open(owner, options);
+}
+
+awaitable<publisher> open_publisher(const client& owner, publisher_options options) {
+    options.on_loss = on_loss::report;
+    return owner.open_publisher(options);
+}
+
+template <class Owner>
+awaitable<void> publish(Owner owner, run& all) {
     const auto& what = all.what();
     publisher_options options;
     options.unconfirmed_count_max = what.window_of_channel();
     options.unconfirmed_bytes_max = options.waiting_bytes_max = what.window_bytes();
     std::vector<publisher> publishers;
     for (std::uint16_t i = 0; i < what.channels; ++i)
-        publishers.push_back(co_await publisher::open(on, options));
+        publishers.push_back(co_await open_publisher(owner, options));
     const auto executor = co_await asio::this_coro::executor;
     all.begin();
     const auto places = std::max<std::size_t>(what.places() / what.channels, 1);
     for (const auto& to : publishers) {
-        if (what.mode == "publish-ready")
+        if (what.mode.ends_with("-ready"))
             asio::co_spawn(executor, publish_when_ready(to, all), asio::detached);
-        else if (what.mode == "publish-await")
+        else if (what.mode.ends_with("-await"))
             for (std::size_t i = 0; i < places; ++i)
                 asio::co_spawn(executor, publish_and_wait(to, all), asio::detached);
         else
@@ -169,6 +186,36 @@ awaitable<void> consume(connection on, run& all) {
     all.report();
 }
 
+awaitable<void> run_handler(client owner, run& all) {
+    const auto source = co_await owner.open_consumer("q", consumer_options_of(all.what()));
+    std::size_t handled_count = 0;
+    const auto function = [&](const delivery&) {
+        if (++handled_count != all.what().count)
+            return;
+        all.report();
+        source.drain(asio::detached);
+    };
+    const auto coroutine = [&](const delivery& message) -> awaitable<void> {
+        co_return function(message);
+    };
+    all.begin();
+    if (all.what().mode.ends_with("-await"))
+        co_await source.run(coroutine);
+    else
+        co_await source.run(function);
+}
+
+awaitable<void> work_with_client(const strand& executor, run& all) {
+    auto options = options_of(all.what());
+    options.connect.protocol.heartbeat = std::chrono::seconds{0};
+    const auto owner = co_await client::open(executor, options);
+    if (all.what().mode.starts_with("consume"))
+        co_await run_handler(owner, all);
+    else
+        co_await publish(owner, all);
+    co_await owner.close();
+}
+
 awaitable<void> work(const strand& executor, run& all) {
     const auto& what = all.what();
     auto options = connect_options::from_uri(what.uri());
@@ -200,7 +247,9 @@ int main(int count, char** words) {
     asio::io_context io{1};
     const taskwire::strand executor = asio::make_strand(asio::any_io_executor{io.get_executor()});
     bench::run all{what, executor};
-    asio::co_spawn(executor, bench::work(executor, all), [](std::exception_ptr thrown) {
+    const auto work =
+        what.mode.find("-client") != std::string_view::npos ? bench::work_with_client : bench::work;
+    asio::co_spawn(executor, work(executor, all), [](std::exception_ptr thrown) {
         if (thrown)
             std::rethrow_exception(thrown);
     });

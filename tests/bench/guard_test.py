@@ -4,8 +4,9 @@
     guard_test.py FOLDER
 
 FOLDER holds the built programs. The bounds are by PROGRAM:WORKLOAD, or PROGRAM:WORKLOAD:N with so
-many messages in flight; what has no bound is not counted. Page faults are the most at any of
-LARGE_BODIES. Instructions and system calls need valgrind and strace, and a
+many messages in flight; what has no bound is not counted. The bounds whose names start with
+"observer_" are for what an empty observer adds: percent of instructions, and allocations.
+Page faults are the most at any of LARGE_BODIES. Instructions and system calls need valgrind and strace, and a
 kernel that lets them trace; without them the test skips those counts and says so.
 """
 
@@ -45,16 +46,30 @@ def counts(bench, mode, limits, tools):
     return result
 
 
+def observer_costs(bench, mode, limits, tools):
+    """Compares a workload with and without an empty observer."""
+    names = [name.removeprefix("observer_") for name in limits if name.startswith("observer_")]
+    plain, observed = (counts(bench, each, names, tools) for each in (mode, f"{mode}+observer"))
+    result = {}
+    if "instructions" in plain:
+        print(f"{'':8} {mode}: {plain['instructions']:.0f} instructions, {observed['instructions']:.0f} observed")
+        result["observer_instructions"] = 100 * (observed["instructions"] / plain["instructions"] - 1)
+    if "allocations" in plain:
+        result["observer_allocations"] = observed["allocations"] - plain["allocations"]
+    return result
+
+
 def main():
     bench = measuring.Bench(pathlib.Path(sys.argv[1]).resolve())
     bounds = json.loads((pathlib.Path(__file__).parent / "bounds.json").read_text())
     tools = measuring.counters()
     failed = False
     for mode, limits in bounds.items():
-        for name, value in counts(bench, mode, limits, tools).items():
+        values = counts(bench, mode, limits, tools) | observer_costs(bench, mode, limits, tools)
+        for name, value in values.items():
             over = value > limits[name]
             failed = failed or over
-            print(f"{'TOO MANY' if over else 'ok':8} {mode:24} {name:13} "
+            print(f"{'TOO MANY' if over else 'ok':8} {mode:32} {name:21} "
                   f"{value:10.3f} of {limits[name]} a message")
     if failed:
         return 1

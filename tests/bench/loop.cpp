@@ -5,7 +5,7 @@
 #include <taskwire/loop_client.hpp>
 
 #include "measure.h"
-#include "workload.hpp"
+#include "options.hpp"
 
 /// taskwire-bench-loop: the modes `publish` and `consume` through a `loop_client` in a poll loop.
 namespace {
@@ -15,7 +15,7 @@ class loop_benchmark {
     explicit loop_benchmark(const taskwire::bench::workload& task) : task_(task) {}
 
     void run() {
-        auto options = taskwire::client_options::from_uri(task_.uri());
+        auto options = taskwire::bench::options_of(task_);
         options.connect.on_connected = [this](const taskwire::endpoint&) { start(); };
         const auto fail = [](const taskwire::failure& fault) { throw taskwire::error{fault}; };
         taskwire::publisher_options publishing{.unconfirmed_count_max = task_.window,

@@ -16,7 +16,7 @@ namespace taskwire::bench {
 ///     PROGRAM MODE PORT COUNT [BODY [WINDOW [CHANNELS [ACK_DELAY_MS [CA_FILE]]]]]
 ///
 /// The window is the number of unconfirmed messages, or the prefetch; channels share it evenly.
-/// With a CA file the client uses TLS.
+/// With a CA file the client uses TLS. A MODE that ends in "+observer" runs with an empty observer.
 struct workload {
     std::string_view mode;
     std::uint16_t port = 0;
@@ -26,6 +26,7 @@ struct workload {
     std::uint16_t channels = 1;
     std::chrono::milliseconds ack_delay{0};
     std::string ca_file;
+    bool has_observer = false;
 
     std::string uri() const {
         const auto address = "://127.0.0.1:" + std::to_string(port);
@@ -56,6 +57,10 @@ struct workload {
         };
         workload result;
         result.mode = words[1];
+        constexpr std::string_view observer_suffix = "+observer";
+        result.has_observer = result.mode.ends_with(observer_suffix);
+        if (result.has_observer)
+            result.mode.remove_suffix(observer_suffix.size());
         result.port = static_cast<std::uint16_t>(number(2, 0));
         result.count = number(3, 0);
         result.body = number(4, 256);
