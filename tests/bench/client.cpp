@@ -2,6 +2,7 @@
 #include <cstdio>
 #include <cstdlib>
 #include <memory>
+#include <span>
 #include <string>
 #include <utility>
 
@@ -29,7 +30,6 @@
 ///     consume-busy         the same after a millisecond of computing
 ///     consume-await        a coroutine per channel: co_await next(), co_await ack()
 ///     consume-pool         consumer::run, with a handler on a pool of four threads
-///     consume-pool-queued  the same, with a concurrency as high as the prefetch
 ///     roundtrip            one message at a time, to itself: a callback, which sends the next one
 ///     roundtrip-await      the same in a coroutine: co_await next()
 ///     call                 an rpc_client's request to consumer::run, and the reply
@@ -39,6 +39,7 @@
 ///
 ///     publish-client, publish-client-ready, publish-client-await   like the three above
 ///     consume-client-run, consume-client-run-await   consumer::run with a function or a coroutine
+///     consume-client-batches   consumer::run_batches, with half of the prefetch in a batch
 namespace taskwire::bench {
 
 void give_up(const char* what) {
@@ -151,8 +152,6 @@ awaitable<void> consume_on_pool(connection link, run& all) {
     constexpr std::uint16_t thread_count = 4;
     asio::thread_pool threads{thread_count};
     const auto options = consumer_options_of(all.what());
-    const auto concurrency =
-        all.what().mode.ends_with("-queued") ? options.prefetch_count : thread_count;
     const auto source = co_await consumer::open(link, "q", options);
     std::atomic<std::size_t> handled_count = 0;
     const auto handler = asio::bind_executor(threads, [&](const delivery&) {
@@ -162,7 +161,7 @@ awaitable<void> consume_on_pool(connection link, run& all) {
         source.drain(asio::detached);
     });
     all.begin();
-    co_await source.run(handler, {.concurrency = concurrency});
+    co_await source.run(handler, {.concurrency = thread_count});
 }
 
 awaitable<void> consume(connection on, run& all) {
@@ -189,18 +188,24 @@ awaitable<void> consume(connection on, run& all) {
 awaitable<void> run_handler(client owner, run& all) {
     const auto source = co_await owner.open_consumer("q", consumer_options_of(all.what()));
     std::size_t handled_count = 0;
-    const auto function = [&](const delivery&) {
-        if (++handled_count != all.what().count)
+    const auto count = [&](std::size_t added_count) {
+        handled_count += added_count;
+        if (handled_count != all.what().count)
             return;
         all.report();
         source.drain(asio::detached);
     };
+    const auto function = [&](const delivery&) { count(1); };
+    const auto batch_function = [&](std::span<const delivery> batch) { count(batch.size()); };
+    const batch_options halves{.size_max = static_cast<std::uint16_t>(all.what().window / 2)};
     const auto coroutine = [&](const delivery& message) -> awaitable<void> {
         co_return function(message);
     };
     all.begin();
     if (all.what().mode.ends_with("-await"))
         co_await source.run(coroutine);
+    else if (all.what().mode.ends_with("-batches"))
+        co_await source.run_batches(batch_function, halves);
     else
         co_await source.run(function);
 }
@@ -221,7 +226,7 @@ awaitable<void> work(const strand& executor, run& all) {
     auto options = connect_options::from_uri(what.uri());
     options.protocol.heartbeat = std::chrono::seconds{0};
     const auto on = co_await connection::connect(executor, options);
-    if (what.mode.starts_with("consume-pool"))
+    if (what.mode == "consume-pool")
         co_await consume_on_pool(on, all);
     else if (what.mode.starts_with("consume"))
         co_await consume(on, all);

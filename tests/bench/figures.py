@@ -28,18 +28,18 @@ Result = dict[str, float]
 Rounds = list[dict[str, Result]]  # the results of each round, by client
 
 PEER, BATCHED_PEER, WORKER = "rabbitmq-c", "batched rabbitmq-c", "worker"
-POOLS = {"thread pool": "consume-pool", "thread pool, queued": "consume-pool-queued"}
+POOL, BATCHES = "thread pool", "run_batches"
 APIS = {"Asio": "client", "blocking": "blocking", "loop_client": "loop"}
-PROGRAMS = {PEER: "rabbitmqc", BATCHED_PEER: "rabbitmqc", **dict.fromkeys(POOLS, "client"), **APIS}
-MODES = {BATCHED_PEER: "consume-batched", **POOLS}
-OWN_CLIENTS = [*APIS, *POOLS, WORKER]
+PROGRAMS = {PEER: "rabbitmqc", BATCHED_PEER: "rabbitmqc", POOL: "client", BATCHES: "client", **APIS}
+MODES = {BATCHED_PEER: "consume-batched", POOL: "consume-pool", BATCHES: "consume-client-batches"}
+OWN_CLIENTS = [*APIS, BATCHES, POOL, WORKER]
 POOL_THREADS = 4
 METRICS = {"messages_per_s": "Messages per second",
            "broker_cpu_us_per_message": "The broker's CPU time per message, in µs",
            "cpu_us_per_message": "The client's CPU time per message, in µs"}
-# The messages of a run, by target and messages in flight.
-COUNTS = {"quorum": {1: 400, 16: 4_000, 256: 15_000},
-          "classic": {1: 1_500, 16: 6_000, 256: 12_000},
+# The messages of a run, by target and messages in flight. On a queue they fill whole batches.
+COUNTS = {"quorum": {1: 400, 16: 4_096, 256: 15_360},
+          "classic": {1: 1_500, 16: 6_144, 256: 12_288},
           "sink": {1: 4_000, 4: 12_000, 256: 60_000}}
 COUNT_MIN = 8 * handlers.STEP
 # The size and the messages of a run with large bodies.
@@ -139,8 +139,10 @@ def baseline_of(client: str) -> str:
 
 def takes_part(client: str, target: SinkTarget | QueueTarget, task: measuring.Task) -> bool:
     consumes_queue = task.consumes and isinstance(target, QueueTarget)
-    return bool({BATCHED_PEER: task.consumes and task.window > 1 and task.body == measuring.Task.body,
-                 **dict.fromkeys(POOLS, consumes_queue and task.window >= POOL_THREADS),
+    has_batches = task.consumes and task.window > 1 and task.body == measuring.Task.body
+    return bool({BATCHED_PEER: has_batches,
+                 BATCHES: has_batches and consumes_queue and not task.ack_delay_ms,
+                 POOL: consumes_queue and task.window >= POOL_THREADS,
                  WORKER: consumes_queue and not task.ack_delay_ms and not task.ca_file}.get(client, True))
 
 
@@ -171,6 +173,11 @@ def print_tables(results: dict[str, Rounds], options: argparse.Namespace) -> Non
                  *(ratio_cell(rounds, metric, client, PEER) for client in clients)]
                 for workload, rounds in results.items() if metric in rounds[0][PEER]]
         print(f"{title}:\n\n{measuring.markdown(['workload', PEER, *clients], rows)}\n")
+    rows = [[workload, *(ratio_cell(rounds, metric, BATCHES, BATCHED_PEER) for metric in METRICS)]
+            for workload, rounds in results.items() if BATCHES in rounds[0]]
+    if rows:
+        print(f"{BATCHES} as ratios to {BATCHED_PEER}:\n\n"
+              f"{measuring.markdown(['workload', *METRICS.values()], rows)}\n")
     if options.baseline:
         rows = [[workload, *(ratio_cell(rounds, "messages_per_s", client, baseline_of(client))
                              for client in options.clients)] for workload, rounds in results.items()]
