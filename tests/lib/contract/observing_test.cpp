@@ -95,7 +95,7 @@ TEST_SUITE("contract") {
 
     TEST_CASE_TEMPLATE("an observer gets a failure, and does not read it for the program", Producer,
                        asio_producer, blocking_producer, loop_producer) {
-        site place;
+        const site place;
         recorder seen;
         Producer program{seen.added_to(place.broker.options())};
         std::string status;
@@ -363,7 +363,7 @@ TEST_SUITE("contract") {
     }
 
     TEST_CASE("an observer sees the tasks of work queues <blocking>") {
-        watched_queue jobs;
+        const watched_queue jobs;
         recorder seen;
         const auto options = seen.added_to(jobs.broker.options());
         client_thread thread;
