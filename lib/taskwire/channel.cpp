@@ -14,12 +14,6 @@ asio::awaitable<void> channel::close() const {
 
 namespace taskwire::detail {
 
-settle_result to_settle_result(std::error_code fault) {
-    if (!fault)
-        return settle_result::sent;
-    return fault == errc::unknown_delivery_tag ? settle_result::unknown : settle_result::stale;
-}
-
 owned<spec::queue::declare_ok>
 reply_of<spec::queue::declare>::read(const proto::event::reply& reply, records& shared) {
     auto method = proto::decoded<spec::queue::declare_ok>(reply.arguments);

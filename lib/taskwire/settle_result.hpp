@@ -3,6 +3,7 @@
 #include <system_error>
 
 #include <taskwire/enum_name.hpp>
+#include <taskwire/error.hpp>
 
 namespace taskwire {
 
@@ -19,7 +20,11 @@ std::string_view name_of(detail::name_tag, settle_result value);
 
 namespace detail {
 
-settle_result to_settle_result(std::error_code fault);
+inline settle_result to_settle_result(std::error_code fault) {
+    if (!fault)
+        return settle_result::sent;
+    return fault == errc::unknown_delivery_tag ? settle_result::unknown : settle_result::stale;
+}
 
 } // namespace detail
 } // namespace taskwire

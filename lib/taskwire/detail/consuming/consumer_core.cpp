@@ -135,7 +135,8 @@ template <class Method>
 }
 
 template <class Method>
-inline settle_result consumer_core::send_settlement(proto::channel_id where, const Method& method) {
+TASKWIRE_INLINE settle_result consumer_core::send_settlement(proto::channel_id where,
+                                                             const Method& method) {
     const auto result =
         to_settle_result(channel_->owner().settle(where, method, options().ack_delay));
     if (position_.is_possible() && result == settle_result::sent && where == channel_->id())
