@@ -111,6 +111,7 @@ set(loop_sources
     taskwire/detail/loop/option_callbacks.cpp
 )
 set(reply_sources taskwire/detail/calls/reply_queues.cpp)
+set(printing_sources taskwire/printed_fields.cpp)
 set(work_queue_sources
     taskwire/task.cpp
     taskwire/work_queue.cpp
@@ -119,13 +120,14 @@ set(work_queue_sources
     taskwire/detail/calls/work_queue_ending.cpp
     taskwire/detail/calls/work_queue_topology.cpp
 )
-add_library(taskwire_client STATIC ${client_sources} ${task_format_sources} ${reply_sources})
+add_library(taskwire_client STATIC ${client_sources} ${task_format_sources} ${reply_sources}
+    ${printing_sources})
 if(NOT TASKWIRE_PROGRAM_ONLY)
     target_sources(taskwire_client PRIVATE ${blocking_sources} ${work_queue_sources} ${loop_sources})
 endif()
 # A unity build keeps these parts in separate objects, so a program links only those that it uses.
 set_target_properties(taskwire_client PROPERTIES UNITY_BUILD_MODE GROUP)
-foreach(part IN ITEMS client task_format reply blocking work_queue loop)
+foreach(part IN ITEMS client task_format reply printing blocking work_queue loop)
     set_source_files_properties(${${part}_sources} PROPERTIES UNITY_GROUP ${part})
 endforeach()
 if(WIN32)

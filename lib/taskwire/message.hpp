@@ -9,6 +9,7 @@
 
 #include <taskwire/detail/async/body_pool.hpp>
 #include <taskwire/lifetime.hpp>
+#include <taskwire/printed_fields.hpp>
 #include <taskwire/proto/event.hpp>
 #include <taskwire/spec.gen.hpp>
 

@@ -56,6 +56,20 @@ std::string to_string(taskwire::settle_result /*result*/) {
     return "own string";
 }
 
+std::ostream& operator<<(std::ostream& stream, taskwire::table_view /*fields*/) {
+    return stream << "own table, ";
+}
+
+std::string to_string(const taskwire::spec::basic::properties& /*properties*/) {
+    return "own properties";
+}
+
+std::string print_fields() {
+    std::ostringstream stream;
+    stream << taskwire::table{} << to_string(message_properties{});
+    return stream.str();
+}
+
 std::string print_all() {
     std::ostringstream stream;
     stream << taskwire::publish_outcome{} << status::nacked
@@ -81,6 +95,39 @@ TEST_CASE("an outcome is printed with its text, unless the program has its own o
     CHECK(to_string(taskwire::publish_outcome{status::confirmed}) == "confirmed");
     CHECK(printed(static_cast<taskwire::on_cancel>(7)) == "invalid"); // NOLINT(*EnumCastOutOfRange)
     CHECK(program::print_all() == "own outcome, own enumerator, own string");
+}
+
+TEST_CASE("a table is printed in one line that is safe for a log") {
+    using taskwire::decimal;
+    using taskwire::table;
+    const table fields{{"yes", true},
+                       {"count", -7},
+                       {"small", std::uint8_t{65}},
+                       {"reals", taskwire::array{0.1, 0.1F, 0.1 + 0.2}},
+                       {"prices", taskwire::array{decimal{2, -5}, decimal{1, 125}, decimal{0, 3}}},
+                       {"time", taskwire::timestamp{60}},
+                       {"nested", table{{"none", nullptr}, {"empty", table{}}}},
+                       {"bytes", taskwire::table_value::bytes({"\0\xFF", 2})}};
+    CHECK(printed(fields) == "{yes: true, count: -7, small: 65, "
+                             "reals: [0.1, 0.1, 0.30000000000000004], prices: [-0.05, 12.5, 3], "
+                             "time: 60, nested: {none: null, empty: {}}, bytes: 0x00ff}");
+    CHECK(to_string(fields.view()) == printed(fields));
+    const std::string expected = R"({a?b: "\"?[2J?\\"})";
+    CHECK(to_string(table{{"a\nb", "\"\x1B[2J\xFF\\"}}) == expected);
+}
+
+TEST_CASE("the properties that are set are printed, unless the program has its own overloads") {
+    CHECK(printed(taskwire::spec::basic::properties{}) == "{}");
+    message_properties properties;
+    properties.headers.append("hops", 2);
+    properties.delivery_mode = taskwire::delivery_mode::persistent;
+    properties.priority = 0;
+    properties.timestamp = 60;
+    properties.type = "";
+    CHECK(printed(properties) ==
+          R"({headers: {hops: 2}, delivery_mode: 2, priority: 0, timestamp: 60, type: ""})");
+    CHECK(to_string(delivery_with(properties, "").properties()) == printed(properties));
+    CHECK(program::print_fields() == "own table, own properties");
 }
 
 TEST_CASE("a body is text or bytes") {
