@@ -11,6 +11,7 @@
 namespace taskwire {
 
 using proto::close_reason;
+using proto::close_scope;
 
 /// What a failed operation reports: the code and, if its channel or connection died, why.
 struct [[nodiscard]] failure {

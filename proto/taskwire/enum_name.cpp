@@ -176,6 +176,10 @@ std::string_view name_of(name_tag /*tag*/, recovery_state value) {
                            "incomplete", "completing", "ended"});
 }
 
+std::string_view name_of(name_tag /*tag*/, close_scope value) {
+    return name_at(value, {"none", "channel", "connection"});
+}
+
 std::string_view name_of(name_tag /*tag*/, interruption value) {
     return name_at(value, {"cancelled", "late", "away", "gone"});
 }

@@ -336,6 +336,7 @@ void connection::expire_closing_channels() {
         if (!where->reason.code)
             where->reason =
                 close_timeout_reason(spec::channel::close::name, where->acknowledged_at);
+        where->reason.scope = close_scope::channel;
         dying_.push_back(where->id);
     }
 }
@@ -356,6 +357,7 @@ void connection::die(close_reason why) {
         return;
     state_ = connection_state::closed;
     reason_ = std::move(why);
+    reason_.scope = close_scope::connection;
     input_.clear();
     commit_waits_.clear();
     kill_channels(reason_);

@@ -170,6 +170,7 @@ void connection::start_channel_close(channel& where, reply_code code, std::strin
     while (!where.requests.empty())
         fail(where.id, where.requests.pop_front().id, why.code ? why.code : errc::channel_closed);
     where.reason = std::move(why);
+    where.reason.scope = close_scope::channel;
     where.state = channel_state::closing;
     where.incoming.end();
     deadlines_.expect_close_ok(where.id, saturating_cast(options_.close_timeout));
@@ -240,6 +241,7 @@ void connection::close_with_error(reply_code code, std::string_view text, method
 
 void connection::await_close_ok(close_reason why) {
     assert(state_ == connection_state::open);
+    why.scope = close_scope::connection;
     kill_channels(why);
     reason_ = std::move(why);
     state_ = connection_state::closing;

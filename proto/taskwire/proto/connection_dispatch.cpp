@@ -292,7 +292,8 @@ void connection::on_channel_close(channel& where, const spec::channel::close& me
     where.reason = {static_cast<reply_code>(method.reply_code),
                     printable(method.reply_text),
                     true,
-                    {method.class_id, method.method_id}};
+                    {method.class_id, method.method_id},
+                    close_scope::channel};
     if (!where.reason.code) // without a code it would look as if we had closed it
         where.reason.code = errc::channel_closed;
     where.state = channel_state::dying;

@@ -7,6 +7,7 @@
 #include <type_traits>
 #include <variant>
 
+#include <taskwire/enum_name.hpp>
 #include <taskwire/error.hpp>
 #include <taskwire/proto/buffers.hpp>
 #include <taskwire/spec.gen.hpp>
@@ -27,12 +28,22 @@ struct channel_id {
     friend constexpr bool operator==(channel_id, channel_id) = default;
 };
 
+/// What a `close_reason` has closed.
+enum class close_scope : std::uint8_t {
+    none,       ///< only an operation has failed, or a consumer was cancelled
+    channel,    ///< one channel; the connection is not affected
+    connection, ///< the connection with all its channels, or an attempt to connect
+};
+/// The enumerator's name, for `to_string` and `operator<<`.
+std::string_view name_of(taskwire::detail::name_tag, close_scope value);
+
 /// Why a channel or a connection died.
 struct close_reason {
     std::error_code code; ///< reply_code, errc, or the transport's; none: we closed it
     std::string text;     ///< the broker's text, or ours
     bool by_peer = false;
     method_id method{}; ///< the method that the closing side blames; {0, 0}: none
+    close_scope scope = close_scope::none; ///< whether the channel or the connection has closed
     /// "host:port" of the connection, or of the last attempt. The machines leave it empty.
     std::string endpoint{};
 };

@@ -90,6 +90,7 @@ void client_core::start(operation_id operation, close_callback opened) {
 }
 
 void client_core::stop(close_reason reason) {
+    reason.scope = close_scope::connection;
     restoration_.stop(std::move(reason), now());
     execute_actions();
 }
