@@ -223,6 +223,16 @@ void consumer::set_prefetch(std::uint16_t count, timeout within) const {
     await_operation(state_, "the new prefetch", within, &consumer_core::set_prefetch, count);
 }
 
+std::string consumer::consumer_tag() const {
+    blocking_call call{state_};
+    auto& core = state_->core();
+    std::string tag;
+    call.demand(
+        "the consumer's tag", core, [&](operation_id, auto done) { core.report_tag(done); },
+        [&](std::string present) { tag = std::move(present); });
+    return tag;
+}
+
 void consumer::cancel(timeout within) const {
     blocking_call call{state_, within};
     auto& core = state_->core();

@@ -186,6 +186,8 @@ class consumer {
     /// Replaces `prefetch_count`, also on later connections. For an exclusive consumer it can fail
     /// like `pause`.
     void set_prefetch(std::uint16_t count, timeout within = {}) const;
+    /// Like `taskwire::consumer::consumer_tag`.
+    [[nodiscard]] std::string consumer_tag() const;
     /// Ends deliveries; after those that have come, `next` throws errc::cancelled.
     void cancel(timeout within = {}) const;
     /// Closes the channel; unacknowledged deliveries go back to the queue.
@@ -276,6 +278,8 @@ class client {
 
     /// The present name of a server-named queue, which gets another on each connection.
     [[nodiscard]] std::string queue_name(std::string_view declared) const;
+    /// The product, version and capabilities of the broker. Throws without a connection.
+    [[nodiscard]] table server_properties() const;
     [[nodiscard]] counters read_counters() const;
     /// Like `taskwire::client::is_connected`. It takes no lock.
     [[nodiscard]] bool is_connected() const;

@@ -279,6 +279,17 @@ std::string client::queue_name(std::string_view declared) const {
     return name;
 }
 
+table client::server_properties() const {
+    blocking_call call{state_};
+    auto& core = state_->core();
+    table properties;
+    call.demand(
+        "the server's properties", core,
+        [&](operation_id, auto done) { core.server_properties(done); },
+        [&](table present) { properties = std::move(present); });
+    return properties;
+}
+
 counters client::read_counters() const {
     const blocking_call call{state_};
     return state_->core().read_counters();

@@ -169,6 +169,16 @@ class consumer : public detail::settling<consumer> {
         return detail::request(handle_.core(), method, std::forward<Token>(token));
     }
 
+    /// The tag by which the broker knows this consumer. It can change whenever the consumer
+    /// subscribes again, as after a reconnect, `resume` or `set_prefetch`; until then it is the
+    /// last one. Completes with (error, std::string), and fails if the consumer has ended.
+    template <class Token = asio::use_awaitable_t<>>
+    auto consumer_tag(Token&& token = {}) const {
+        return detail::initiate<std::string>(handle_.core(), std::forward<Token>(token),
+                                             [](detail::consumer_core& self, detail::operation_id,
+                                                auto done) { self.report_tag(std::move(done)); });
+    }
+
     /// Why it has ended; nullopt while it has not.
     std::optional<close_reason> reason() const { return handle_.core()->why_ended().get(); }
     const strand& get_executor() const { return handle_.core()->get_strand(); }

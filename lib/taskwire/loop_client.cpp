@@ -119,6 +119,17 @@ void loop_client::queue_name(std::string_view declared,
         [&self, name = std::string{declared}, done] { self.core.client().queue_name(name, done); });
 }
 
+void loop_client::server_properties(callback<const failure&, table> on_properties) {
+    auto& self = usable_state();
+    const auto done = [&self, key = self.loop.keep(std::move(on_properties))](
+                          const failure& fault, const table& properties) {
+        self.loop.post([&self, key, fault, properties] {
+            self.complete(key, "server_properties", fault, properties);
+        });
+    };
+    self.thread->post([&self, done] { self.core.client().server_properties(done); });
+}
+
 void loop_client::publish(const spec::basic::publish& method,
                           const spec::basic::properties& properties, body_view body,
                           callback<publish_outcome> on_outcome) {
@@ -225,6 +236,23 @@ void loop_client::set_prefetch(consumer_id consumer, std::uint16_t count,
                                callback<const failure&> on_done) {
     usable_state().change_consumer(consumer, &detail::consumer_core::set_prefetch, count,
                                    std::move(on_done));
+}
+
+void loop_client::consumer_tag(consumer_id consumer, callback<const failure&, std::string> on_tag) {
+    auto& self = usable_state();
+    const auto tag = std::make_shared<std::string>();
+    const auto read = [tag](detail::consumer_core& target, detail::close_callback on_read) {
+        target.report_tag([&](const failure& fault, std::string present) {
+            *tag = std::move(present);
+            on_read(fault);
+        });
+    };
+    const auto done = [&self, tag, key = self.loop.keep(std::move(on_tag))](const failure& fault) {
+        self.loop.post(
+            [&self, tag, key, fault] { self.complete(key, "consumer_tag", fault, *tag); });
+    };
+    self.thread->post(
+        [&self, consumer, read, done] { self.core.change_consumer(consumer.number, read, done); });
 }
 
 void loop_client::ack(delivery_id message) {

@@ -167,6 +167,9 @@ class loop_client {
     /// Looks up the present name of a server-named queue, which gets another on each connection.
     /// It fails during an outage.
     void queue_name(std::string_view declared, callback<const failure&, std::string> on_name);
+    /// Looks up the product, version and capabilities of the broker. It fails without a
+    /// connection, so call it from `on_connected` or after a reply.
+    void server_properties(callback<const failure&, table> on_properties);
 
     /// Publishes a message with a confirm. Without a callback, an outcome other than `confirmed`
     /// goes to `on_error`.
@@ -194,6 +197,8 @@ class loop_client {
     /// Like `consumer::set_prefetch`.
     void set_prefetch(consumer_id consumer, std::uint16_t count,
                       callback<const failure&> on_done = {});
+    /// Like `consumer::consumer_tag`. It takes its turn like `pause`, so it can follow `consume`.
+    void consumer_tag(consumer_id consumer, callback<const failure&, std::string> on_tag);
 
     /// Acknowledges a delivery. All calls that settle a delivery ignore one that is already
     /// settled, or that the broker has taken back. The delivery of another client is reported to

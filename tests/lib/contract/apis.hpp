@@ -5,6 +5,7 @@
 #include <optional>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include <doctest/doctest.h>
 
@@ -41,6 +42,16 @@ class asio_api {
     }
     void consume(std::string_view queue, const consumer_options& options) {
         consumer_ = take(client_.open_consumer(queue, options, use_future));
+    }
+    /// Opens a further consumer, whose deliveries stay unsettled.
+    void add_consumer(std::string_view queue, const consumer_options& options) {
+        others_.push_back(take(client_.open_consumer(queue, options, use_future)));
+    }
+    std::string consumer_tag() { return take(consumer_.consumer_tag(use_future)); }
+    /// Returns the reply.
+    template <class Method>
+    auto request(const Method& method) {
+        return take(client_.request(method, use_future));
     }
     std::optional<delivery> next_within(std::chrono::milliseconds time) {
         return consumer_.next_within(time, use_future).get();
@@ -86,6 +97,7 @@ class asio_api {
     client_thread thread_;
     client client_;
     consumer consumer_;
+    std::vector<consumer> others_;
     publisher publisher_;
 };
 
@@ -99,6 +111,15 @@ class blocking_api {
     }
     void consume(std::string_view queue, const consumer_options& options) {
         consumer_ = client_.open_consumer(queue, options);
+    }
+    void add_consumer(std::string_view queue, const consumer_options& options) {
+        others_.push_back(client_.open_consumer(queue, options));
+    }
+    std::string consumer_tag() { return consumer_.consumer_tag(); }
+    table server_properties() { return client_.server_properties(); }
+    template <class Method>
+    auto request(const Method& method) {
+        return client_.request(method);
     }
     std::optional<delivery> next_within(std::chrono::milliseconds time) {
         return consumer_.next_within(time);
@@ -136,6 +157,7 @@ class blocking_api {
   private:
     blocking::client client_;
     blocking::consumer consumer_;
+    std::vector<blocking::consumer> others_;
     blocking::batch messages_;
 };
 
@@ -156,6 +178,22 @@ class loop_api {
         consumer_ = client_.consume(
             queue, options, [this](delivery message) { arrived_ = std::move(message); },
             [this](const failure& reason) { end_ = reason; });
+    }
+    void add_consumer(std::string_view queue, const consumer_options& options) {
+        client_.consume(queue, options, [](const delivery&) {});
+    }
+    std::string consumer_tag() {
+        return await_result<std::string>(
+            [this](auto done) { client_.consumer_tag(consumer_, std::move(done)); });
+    }
+    table server_properties() {
+        return await_result<table>(
+            [this](auto done) { client_.server_properties(std::move(done)); });
+    }
+    template <class Method>
+    auto request(const Method& method) {
+        return await_result<loop_client::reply<Method>>(
+            [&](auto done) { client_.request(method, std::move(done)); });
     }
     /// Like the other APIs, it throws if the consumer has failed.
     std::optional<delivery> next_within(std::chrono::milliseconds time) {
@@ -208,6 +246,18 @@ class loop_api {
         pollfd watched{.fd = client_.descriptor(), .events = POLLIN, .revents = 0};
         while (!is_met() && ::poll(&watched, 1, static_cast<int>(silence_max.count())) > 0)
             client_.dispatch();
+    }
+    /// Passes a callback to `start`, and returns its result or throws its failure.
+    template <class Result, class Function>
+    Result await_result(const Function& start) {
+        std::optional<std::pair<failure, Result>> answer;
+        start([&answer](const failure& fault, Result result) {
+            answer.emplace(fault, std::move(result));
+        });
+        run_until([&answer] { return answer.has_value(); }, patience);
+        if (answer.value().first)
+            throw error{answer->first};
+        return std::move(answer->second);
     }
     std::error_code await_outcome() {
         run_until([this] { return outcome_.has_value(); }, patience);

@@ -64,6 +64,10 @@ class consumer_core : public std::enable_shared_from_this<consumer_core> {
     completion_queue& queue() const { return *queue_; }
     const std::string& queue_name() const { return what_.queue; }
     const std::string& consumer_tag() const { return consumer_tag_; }
+    /// For the program: the tag of the present or last subscription. Fails once it has ended.
+    void report_tag(callback<const failure&, std::string> done) const {
+        done(ended_, consumer_tag_.empty() ? replaced_tag_ : consumer_tag_);
+    }
     /// No delivery will come any more.
     bool has_ended() const { return static_cast<bool>(ended_); }
     /// The same, or it has been asked to stop.
