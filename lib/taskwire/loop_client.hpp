@@ -39,8 +39,9 @@ owned<Reply> only_reply(wire::method_list<Reply>);
 
 /// The options that a `loop_client` has beside its `client_options`.
 struct loop_options {
-    /// For a loop that does not watch `descriptor`: make it call `dispatch` soon. This is the only
-    /// callback that runs on the client's thread. It must not block, throw or use the client.
+    /// For a loop that does not watch `descriptor`: make it call `dispatch` soon. Only this
+    /// callback and `tls_options::configure_context` run on the client's thread. It must not block,
+    /// throw or use the client.
     std::function<void()> on_wake{};
     /// Gets each failure that has no callback of its own. If empty, these are printed to stderr.
     std::function<void(const failure&)> on_error{};

@@ -1,8 +1,11 @@
 #pragma once
 
+#include <functional>
 #include <string>
 
 #include <taskwire/proto/sasl.hpp>
+
+struct ssl_ctx_st; // OpenSSL's SSL_CTX
 
 namespace taskwire {
 
@@ -28,6 +31,17 @@ struct tls_options {
     std::string certificate_pem{}; ///< used in place of the contents of `certificate_file`
     std::string key_pem{};         ///< likewise for `key_file`
     std::string ca_pem{};          ///< likewise for `ca_file`
+
+    /// Gets the new `SSL_CTX` of each connection, after the settings above, for example to set a
+    /// key that stays in a TPM or HSM. `certificate_file` then needs no key. If it returns false or
+    /// throws, connecting fails with errc::tls_options_refused, and no other host is tried.
+    ///
+    /// A callback from `SSL_CTX_set_verify` gets the last word on the broker's chain, but its mode
+    /// cannot turn verification off. `SSL_CTX_set_cert_cb` has no effect; use
+    /// `SSL_CTX_set_client_cert_cb`.
+    /// *Thread safety*: in all APIs it runs on the connection's strand, which it blocks. It must
+    /// not use the client. Each connection calls a copy of it, so keep any state outside.
+    std::function<bool(ssl_ctx_st*)> configure_context{};
 
     ~tls_options() {
         proto::wipe(key_passphrase);

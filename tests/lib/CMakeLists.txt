@@ -32,6 +32,7 @@ add_executable(client_test
     publisher_closing_test.cpp
     publisher_socket_test.cpp
     publisher_test.cpp
+    tls_callback_test.cpp
     tls_certificate_test.cpp
     tls_test.cpp
     token_test.cpp

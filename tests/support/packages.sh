@@ -52,7 +52,8 @@ packages_of() {
         packages_of docs
         echo strace valgrind clang-format-19 clang-tidy-19 faketime shellcheck flake8 mypy lowdown \
             man-db zsh fish lintian busybox-static python3-kubernetes python3-yaml git iproute2 \
-            prometheus microsocks tinyproxy-bin socat nodejs php-cli ruby perl tmux python3-croniter
+            prometheus microsocks tinyproxy-bin socat nodejs php-cli ruby perl tmux python3-croniter \
+            softhsm2 libengine-pkcs11-openssl
         ;;
     docs) echo doxygen python3-sphinx python3-myst-parser furo ;;
     packaging) echo dpkg-dev file ;;

@@ -22,6 +22,16 @@ taskwire_add_test(contract.outages extra OWN_BROKER NEWEST_VERSION_FIRST
     COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/../testing/on_own_broker.sh $<TARGET_FILE:outages_test>
     ENVIRONMENT TASKWIRE_SCENARIO_BROKER_SH=${broker_sh} PROPERTIES TIMEOUT 900)
 
+add_executable(hsm_test hsm_test.cpp)
+target_link_libraries(hsm_test PRIVATE taskwire::client taskwire_test_main)
+# Debian 12 has no PKCS #11 provider, only the engine, whose API OpenSSL 3 deprecates.
+target_compile_definitions(hsm_test PRIVATE OPENSSL_SUPPRESS_DEPRECATED)
+set_target_properties(hsm_test PROPERTIES DISABLE_PRECOMPILE_HEADERS ON)
+taskwire_add_test(contract.hsm extra BROKER
+    COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/with_softhsm.sh ${on_broker_sh} tls-url $<TARGET_FILE:hsm_test>
+    ENVIRONMENT TASKWIRE_SCENARIO_BROKER_SH=${broker_sh}
+    PROPERTIES RESOURCE_LOCK taskwire_client) # the user
+
 # Random consumer lives. The timeout is for the long form.
 add_executable(lives_test lives/driver.cpp lives/ledger.cpp lives/lives_test.cpp lives/plan.cpp
     lives/plan_printing.cpp lives/retry_promises.cpp lives/rules.cpp lives/saving_promises.cpp

@@ -41,7 +41,7 @@ bool session::has_more_hosts() const {
 
 /// The next address of this endpoint, else the next endpoint.
 void session::try_next_host(const diagnosis& fault) {
-    if (!has_more_hosts())
+    if (!has_more_hosts() || fault.is_final)
         return give_up_connecting(fault.code, fault.text);
     if (fault)
         log(queue(), log_level::error, describe(failure_with(fault.code, fault.text)));

@@ -9,6 +9,7 @@ namespace taskwire::detail {
 struct [[nodiscard]] diagnosis {
     std::error_code code;
     std::string text;
+    bool is_final = false; ///< no other address or host is tried
 
     explicit operator bool() const { return static_cast<bool>(code); }
 };

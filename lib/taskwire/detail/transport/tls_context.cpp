@@ -1,6 +1,7 @@
 #include <taskwire/detail/transport/tls_context.hpp>
 
 #include <algorithm>
+#include <exception>
 #include <memory>
 
 #include <openssl/crypto.h>
@@ -10,6 +11,7 @@
 
 #include <taskwire/detail/transport/trust_store.hpp>
 #include <taskwire/error.hpp>
+#include <taskwire/failure.hpp>
 
 namespace taskwire::detail {
 namespace {
@@ -151,19 +153,49 @@ diagnosis use_client_certificate(SSL_CTX* context, const tls_options& options) {
     passphrase_source passphrase{options.key_passphrase};
     if (!use_chain(context, chain.open().get(), passphrase))
         return refused("cannot read the client certificate from " + chain.name());
-    if (!use_key(context, key.open().get(), passphrase))
+    if (!use_key(context, key.open().get(), passphrase)) {
+        if (options.configure_context && separate_key.empty() && !passphrase.was_asked)
+            return {}; // the key is left to the callback
         return refused(std::string{passphrase.was_asked ? "wrong passphrase, or " : ""} +
                        "cannot read the private key from " + key.name());
+    }
     if (SSL_CTX_check_private_key(context) != 1)
         return refused("the key in " + key.name() + " belongs to another certificate");
     return {};
 }
 
+/// OpenSSL keeps one certificate and one key for each algorithm, and drops a key when it gets a
+/// certificate that does not match. Either mistake leaves half of a pair.
+diagnosis call_program(SSL_CTX* context, const tls_options& options) {
+    ERR_clear_error();
+    try {
+        if (!options.configure_context(context))
+            return refused("configure_context has failed");
+    } catch (...) {
+        return refused("configure_context has thrown: " + what_of(std::current_exception()));
+    }
+    ERR_clear_error();
+    if ((SSL_CTX_get0_certificate(context) == nullptr) !=
+        (SSL_CTX_get0_privatekey(context) == nullptr))
+        return {errc::tls_options_refused,
+                "after configure_context, the client certificate or its private key is missing"};
+    return {};
+}
+
 } // namespace
 
-diagnosis configure(asio::ssl::context& context, const tls_options& options) {
+tls_context::~tls_context() {
+    if (auto* native = native_handle()) {
+        SSL_CTX_set_app_data(native, nullptr);
+        SSL_CTX_set_default_passwd_cb_userdata(native, nullptr);
+    }
+}
+
+diagnosis configure(tls_context& context, const tls_options& options) {
     auto* native = context.native_handle();
     ERR_clear_error();
+    // For `insecure_no_verification`; otherwise the stream turns verification on.
+    SSL_CTX_set_verify(native, SSL_VERIFY_NONE, nullptr);
     if (SSL_CTX_set_min_proto_version(native, TLS1_2_VERSION) != 1)
         return refused("this OpenSSL has no TLS 1.2");
     if (!options.insecure_no_verification) {
@@ -173,7 +205,11 @@ diagnosis configure(asio::ssl::context& context, const tls_options& options) {
             if (auto fault = check_revocation(native, options.crl_file))
                 return fault;
     }
-    return use_client_certificate(native, options);
+    if (auto fault = use_client_certificate(native, options); fault || !options.configure_context)
+        return fault;
+    auto fault = call_program(native, options);
+    fault.is_final = true; // each further call with a wrong PIN could lock a token
+    return fault;
 }
 
 } // namespace taskwire::detail

@@ -22,10 +22,10 @@ constexpr std::size_t record_size_max = 16'384;
 } // namespace
 
 struct tls_stream::state {
-    state(tcp_socket socket, asio::ssl::context configured)
+    state(tcp_socket socket, tls_context configured)
         : context(std::move(configured)), layer(std::move(socket), context) {}
 
-    asio::ssl::context context;
+    tls_context context;
     asio::ssl::stream<tcp_socket> layer;
     diagnosis verification; ///< why we refused the server's certificate
     client_certificate ours = client_certificate::not_wanted;
@@ -69,6 +69,15 @@ int note_wanted_certificate(SSL* tls, void* ours) {
     return 1;
 }
 
+/// Calls the verification callback that `configure_context` has set. It need not name an error.
+bool ask_program(SSL_verify_cb program, bool is_accepted, X509_STORE_CTX* chain) {
+    if (program(is_accepted ? 1 : 0, chain) != 0)
+        return true;
+    if (X509_STORE_CTX_get_error(chain) == X509_V_OK)
+        X509_STORE_CTX_set_error(chain, X509_V_ERR_APPLICATION_VERIFICATION);
+    return false;
+}
+
 } // namespace
 
 tls_stream::tls_stream(std::unique_ptr<state> from) : state_(std::move(from)) {}
@@ -76,7 +85,7 @@ tls_stream::~tls_stream() = default;
 
 std::shared_ptr<tls_stream> tls_stream::create(tcp_socket socket, const tls_options& options,
                                                const std::string& host, diagnosis& why) {
-    asio::ssl::context context{asio::ssl::context::tls_client};
+    tls_context context;
     why = configure(context, options);
     if (why)
         return nullptr;
@@ -88,14 +97,15 @@ std::shared_ptr<tls_stream> tls_stream::create(tcp_socket socket, const tls_opti
     // Asio lets OpenSSL free the buffers between records; a busy connection needs them at once.
     SSL_clear_mode(tls, SSL_MODE_RELEASE_BUFFERS);
     SSL_set_cert_cb(tls, note_wanted_certificate, &made->ours);
-    if (options.insecure_no_verification) {
-        made->layer.set_verify_mode(asio::ssl::verify_none);
-    } else {
+    if (!options.insecure_no_verification) {
         made->layer.set_verify_mode(asio::ssl::verify_peer);
         auto* store = SSL_CTX_get_cert_store(made->context.native_handle());
         made->layer.set_verify_callback(
-            [to = &made->verification, hint = describe_empty_store(store, options)](
-                bool accepted, asio::ssl::verify_context& chain) {
+            [to = &made->verification, hint = describe_empty_store(store, options),
+             program = SSL_get_verify_callback(tls)](bool accepted,
+                                                     asio::ssl::verify_context& chain) {
+                if (program != nullptr)
+                    accepted = ask_program(program, accepted, chain.native_handle());
                 if (!accepted) {
                     *to = describe_verification(chain.native_handle());
                     if (!hint.empty())
