@@ -30,6 +30,7 @@ set(client_sources
     taskwire/detail/consuming/consumer_closing.cpp
     taskwire/detail/consuming/consumer_core.cpp
     taskwire/detail/consuming/consumer_ending.cpp
+    taskwire/detail/consuming/consumer_interruptions.cpp
     taskwire/detail/consuming/consumer_life.cpp
     taskwire/detail/consuming/consumer_opening.cpp
     taskwire/detail/consuming/consumer_saving.cpp
@@ -63,6 +64,7 @@ set(client_sources
     taskwire/detail/recovery/fetch_saver.cpp
     taskwire/detail/recovery/login_certificate.cpp
     taskwire/detail/recovery/restoration.cpp
+    taskwire/detail/recovery/restoration_healing.cpp
     taskwire/detail/recovery/restoration_members.cpp
     taskwire/detail/recovery/restoration_topology.cpp
     taskwire/detail/session/channel_core.cpp

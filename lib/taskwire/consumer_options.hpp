@@ -18,6 +18,12 @@ enum class on_cancel {
     /// After a pause. If the queue is gone, `next` fails with 404; if only its node is down, a
     /// client's consumer waits for it, for `recovery_options::retry_refused_for`.
     consume_again,
+    /// Like `consume_again`. But if the queue is gone, and the consumer's client has declared it
+    /// and has not deleted it, the client declares it again with its bindings, as after a
+    /// reconnect. It logs a warning, because messages may be lost. If another program has declared
+    /// the queue first, only the bindings are repeated. A stream is read from its new start. A
+    /// paused consumer notices the deletion at `resume`; one `on_demand` ends.
+    declare_again,
 };
 /// The enumerator's name, for `to_string` and `operator<<`.
 std::string_view name_of(detail::name_tag, on_cancel value);
@@ -80,8 +86,9 @@ struct consumer_options {
     std::size_t delivery_bytes_max = std::size_t{256} << 20U;
     taskwire::on_overflow on_overflow = taskwire::on_overflow::close_channel;
     taskwire::on_cancel on_cancel = taskwire::on_cancel::end;
-    /// With `consume_again`, a client's consumer also consumes again, on another channel, when a
-    /// late acknowledgement has closed its own. If false, `next` then fails with the broker's 406.
+    /// Unless `on_cancel` is `end`, a client's consumer also consumes again, on another channel,
+    /// when a late acknowledgement has closed its own. If false, `next` then fails with the
+    /// broker's 406.
     bool outlives_channel = true;
     /// Pauses before consuming again: the first one and the longest.
     std::chrono::milliseconds consume_again_pause{100};

@@ -25,7 +25,7 @@ std::string_view name_of(detail::name_tag /*tag*/, log_level value) {
 }
 
 std::string_view name_of(detail::name_tag /*tag*/, on_cancel value) {
-    return detail::name_at(value, {"end", "consume_again"});
+    return detail::name_at(value, {"end", "consume_again", "declare_again"});
 }
 
 std::string_view name_of(detail::name_tag /*tag*/, on_overflow value) {

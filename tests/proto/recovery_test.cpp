@@ -301,6 +301,17 @@ TEST_CASE("told that the broker is back, it ends a pause at once") {
     CHECK(std::get<act::replay>(o.next(on::retry_now{})).only_refused);
 }
 
+TEST_CASE("a repair retries refusals for the full time, however old the connection is") {
+    owner o;
+    o.next(on::start{});
+    o.establishes();
+    o.now += 1h;
+    CHECK(std::get<act::replay>(o.next(on::repair{})) == act::replay{.only_refused = true});
+    o.next(on::replayed{false});
+    o.now += 1h;
+    CHECK(std::get<act::replay>(o.next(on::timer{})).is_last);
+}
+
 TEST_CASE("shuffled endpoints are tried in an order that the seed decides, each once a round") {
     recovery_options options;
     options.endpoint_count = 3;
@@ -348,13 +359,14 @@ TEST_CASE("every event in every state") {
         {recovery_state::ended, {on::stop{}}},
     }};
     // In the order of any_recovery_event:
-    //   start, connect_failed, opened, replayed, lost, timer, retry_now, stop
-    const std::array<std::string_view, 8> legal{"x......x", ".xx....x", ".....xxx", "...xx..x",
-                                                "....x..x", "....xxxx", "...xx..x", "........"};
-    const std::array<any_recovery_event, 8> events{on::start{},     on::connect_failed{refused},
+    //   start, connect_failed, opened, replayed, lost, timer, retry_now, stop, repair
+    const std::array<std::string_view, 8> legal{"x......x.", ".xx....x.", ".....xxx.", "...xx..x.",
+                                                "....x..xx", "....xxxxx", "...xx..x.", "........."};
+    const std::array<any_recovery_event, 9> events{on::start{},     on::connect_failed{refused},
                                                    on::opened{},    on::replayed{},
                                                    on::lost{reset}, on::timer{},
-                                                   on::retry_now{}, on::stop{}};
+                                                   on::retry_now{}, on::stop{},
+                                                   on::repair{}};
     for (std::size_t state = 0; state < ways.size(); ++state)
         for (std::size_t event = 0; event < events.size(); ++event) {
             CAPTURE(state);
@@ -372,7 +384,7 @@ TEST_CASE("every event in every state") {
             CHECK(is<act::nothing>(action) == !expected);
             CHECK((o.machine.state() == ways[state].first) == !expected);
         }
-    static_assert(std::variant_size_v<any_recovery_event> == 8);
+    static_assert(std::variant_size_v<any_recovery_event> == 9);
 }
 
 TEST_CASE("the start can have a time of its own, which a loss soon after does not inherit") {

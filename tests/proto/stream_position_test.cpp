@@ -64,6 +64,15 @@ TEST_CASE("deliveries that the program has yet to take do not come again on thei
     }
 }
 
+TEST_CASE("a stream that is declared again is read from its start") {
+    stream_position place;
+    place.restart({});
+    CHECK(!offset_of(place)); // nothing says that the queue is a stream
+    place.delivered(1, 100);
+    place.restart({});
+    CHECK(offset_of(place) == 0);
+}
+
 TEST_CASE("the offset replaces the one that was asked for, and nothing else") {
     for (const table_value& first : {table_value{"first"}, table_value{"last"}, table_value{"next"},
                                      table_value{"5m"}, table_value{7}, table_value{start}}) {

@@ -8,8 +8,8 @@ add_compile_options(-UNDEBUG $<$<CONFIG:Debug>:-Og>)
 get_target_property(machines taskwire_proto SOURCES)
 list(TRANSFORM machines PREPEND ${PROJECT_SOURCE_DIR}/proto/)
 set(decisions failure.cpp detail/consuming/consumer_ending.cpp detail/consuming/declared_queue.cpp
-    detail/recovery/restoration.cpp detail/recovery/restoration_members.cpp
-    detail/recovery/restoration_topology.cpp)
+    detail/recovery/restoration.cpp detail/recovery/restoration_healing.cpp
+    detail/recovery/restoration_members.cpp detail/recovery/restoration_topology.cpp)
 list(TRANSFORM decisions PREPEND ${PROJECT_SOURCE_DIR}/lib/taskwire/)
 add_executable(simulate main.cpp world.cpp scenario.cpp link.cpp broker.cpp session.cpp
     session_channel.cpp session_settling.cpp network.cpp client.cpp client_actions.cpp

@@ -121,6 +121,7 @@ class client {
     void execute(const restoring::ready& action, time_point now);
     static void execute(const restoring::give_up& action, time_point now);
     static void execute(const restoring::rename_queue& action, time_point now);
+    static void execute(const restoring::renew_queue& action, time_point now);
     static void execute(const restoring::warn_of_unguarded& action, time_point now);
     static void execute(const restoring::warn_of_interruptions& /*action*/, time_point /*now*/) {}
     void judge_patience(time_point now);

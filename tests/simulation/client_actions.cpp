@@ -126,6 +126,10 @@ void client::execute(const restoring::rename_queue& /*action*/, time_point /*now
     check(false, "only consumers of server-named queues are renamed");
 }
 
+void client::execute(const restoring::renew_queue& /*action*/, time_point /*now*/) {
+    check(false, "no consumer heals its queue");
+}
+
 void client::execute(const restoring::warn_of_unguarded& /*action*/, time_point /*now*/) {
     check(false, "only auto-delete exchanges have guards");
 }

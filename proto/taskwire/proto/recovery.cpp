@@ -30,17 +30,17 @@ recovery::recovery(const recovery_options& options, std::uint64_t seed)
 any_recovery_action recovery::next(const any_recovery_event& event, time_point now) {
     if (!is_legal(state_, event.index()))
         return recovery_action::nothing{};
-    return std::visit([&](const auto& each) { return on(each, now); }, event);
+    return std::visit([&](const auto& each) { return handle(each, now); }, event);
 }
 
-any_recovery_action recovery::on(const recovery_event::start& /*event*/, time_point now) {
+any_recovery_action recovery::handle(const recovery_event::start& /*event*/, time_point now) {
     begin_outage(now);
     if (options_.start_for)
         give_up_at_ = after(options_.start_for, now);
     return connect();
 }
 
-any_recovery_action recovery::on(const recovery_event::connect_failed& event, time_point now) {
+any_recovery_action recovery::handle(const recovery_event::connect_failed& event, time_point now) {
     if (!event.why.code)
         return give_up(event.why);
     if ((event.fatal || is_fatal(event.why.code)) && !options_.retry_fatal && is_final(event, now))
@@ -57,7 +57,7 @@ bool recovery::is_final(const recovery_event::connect_failed& event, time_point 
     return now >= refused_until_;
 }
 
-any_recovery_action recovery::on(const recovery_event::opened& /*event*/, time_point now) {
+any_recovery_action recovery::handle(const recovery_event::opened& /*event*/, time_point now) {
     if (!std::exchange(has_logged_in_, true))
         give_up_at_ = after(options_.reconnect_for, now);
     refused_until_ = never;
@@ -66,7 +66,7 @@ any_recovery_action recovery::on(const recovery_event::opened& /*event*/, time_p
     return recovery_action::replay{false, is_last, one_by_one_};
 }
 
-any_recovery_action recovery::on(const recovery_event::replayed& event, time_point now) {
+any_recovery_action recovery::handle(const recovery_event::replayed& event, time_point now) {
     if (state_ == recovery_state::replaying) {
         established_at_ = now;
         refused_until_ = after(options_.retry_refused_for, now);
@@ -80,7 +80,7 @@ any_recovery_action recovery::on(const recovery_event::replayed& event, time_poi
 }
 
 /// No reason for the loss is final: only the next login shows whether the broker still accepts us.
-any_recovery_action recovery::on(const recovery_event::lost& event, time_point now) {
+any_recovery_action recovery::handle(const recovery_event::lost& event, time_point now) {
     if (!event.why.code)
         return give_up(event.why);
     one_by_one_ = is_blamed_on_us(event.why);
@@ -103,7 +103,7 @@ any_recovery_action recovery::on(const recovery_event::lost& event, time_point n
     return connect();
 }
 
-any_recovery_action recovery::on(const recovery_event::timer& /*event*/, time_point now) {
+any_recovery_action recovery::handle(const recovery_event::timer& /*event*/, time_point now) {
     if (now < wait_until_) // a timer that fires too early does no harm
         return recovery_action::wait{wait_until_};
     if (state_ == recovery_state::waiting)
@@ -112,13 +112,21 @@ any_recovery_action recovery::on(const recovery_event::timer& /*event*/, time_po
     return recovery_action::replay{true, now >= refused_until_, false};
 }
 
-any_recovery_action recovery::on(const recovery_event::retry_now& /*event*/, time_point now) {
+any_recovery_action recovery::handle(const recovery_event::retry_now& /*event*/, time_point now) {
     wait_until_ = now;
-    return on(recovery_event::timer{}, now);
+    return handle(recovery_event::timer{}, now);
 }
 
-any_recovery_action recovery::on(const recovery_event::stop& /*event*/, time_point /*now*/) {
+any_recovery_action recovery::handle(const recovery_event::stop& /*event*/, time_point /*now*/) {
     return give_up({});
+}
+
+/// `retry_refused_for` and the pauses start anew, as on a new connection.
+any_recovery_action recovery::handle(const recovery_event::repair& /*event*/, time_point now) {
+    refused_until_ = after(options_.retry_refused_for, now);
+    refused_rounds_ = 0;
+    state_ = recovery_state::completing;
+    return recovery_action::replay{true, now >= refused_until_, false};
 }
 
 void recovery::begin_outage(time_point now) {

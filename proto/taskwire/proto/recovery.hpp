@@ -93,13 +93,15 @@ struct timer {};
 /// Do not wait until the pause is over: somebody knows that the broker is back.
 struct retry_now {};
 struct stop {};
+/// Something that was restored has been deleted on the open connection: replay what is missing.
+struct repair {};
 
 } // namespace recovery_event
 
 using any_recovery_event =
     std::variant<recovery_event::start, recovery_event::connect_failed, recovery_event::opened,
                  recovery_event::replayed, recovery_event::lost, recovery_event::timer,
-                 recovery_event::retry_now, recovery_event::stop>;
+                 recovery_event::retry_now, recovery_event::stop, recovery_event::repair>;
 
 /// The actions that `recovery` returns.
 namespace recovery_action {
@@ -178,10 +180,12 @@ inline constexpr std::array recovery_rules{
     allow<recovery_event::stop>(recovery_state::replaying),
     allow<recovery_event::lost>(recovery_state::established),
     allow<recovery_event::stop>(recovery_state::established),
+    allow<recovery_event::repair>(recovery_state::established),
     allow<recovery_event::lost>(recovery_state::incomplete),
     allow<recovery_event::timer>(recovery_state::incomplete),
     allow<recovery_event::retry_now>(recovery_state::incomplete),
     allow<recovery_event::stop>(recovery_state::incomplete),
+    allow<recovery_event::repair>(recovery_state::incomplete),
     allow<recovery_event::replayed>(recovery_state::completing),
     allow<recovery_event::lost>(recovery_state::completing),
     allow<recovery_event::stop>(recovery_state::completing),
@@ -221,14 +225,15 @@ class recovery {
     std::uint32_t failed_rounds() const { return failed_rounds_; }
 
   private:
-    any_recovery_action on(const recovery_event::start& event, time_point now);
-    any_recovery_action on(const recovery_event::connect_failed& event, time_point now);
-    any_recovery_action on(const recovery_event::opened& event, time_point now);
-    any_recovery_action on(const recovery_event::replayed& event, time_point now);
-    any_recovery_action on(const recovery_event::lost& event, time_point now);
-    any_recovery_action on(const recovery_event::timer& event, time_point now);
-    any_recovery_action on(const recovery_event::retry_now& event, time_point now);
-    any_recovery_action on(const recovery_event::stop& event, time_point now);
+    any_recovery_action handle(const recovery_event::start& event, time_point now);
+    any_recovery_action handle(const recovery_event::connect_failed& event, time_point now);
+    any_recovery_action handle(const recovery_event::opened& event, time_point now);
+    any_recovery_action handle(const recovery_event::replayed& event, time_point now);
+    any_recovery_action handle(const recovery_event::lost& event, time_point now);
+    any_recovery_action handle(const recovery_event::timer& event, time_point now);
+    any_recovery_action handle(const recovery_event::retry_now& event, time_point now);
+    any_recovery_action handle(const recovery_event::stop& event, time_point now);
+    any_recovery_action handle(const recovery_event::repair& event, time_point now);
 
     void begin_outage(time_point now);
     bool is_final(const recovery_event::connect_failed& event, time_point now);

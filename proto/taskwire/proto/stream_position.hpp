@@ -65,6 +65,13 @@ class stream_position {
         unsettled_.clear();
     }
 
+    /// The queue was deleted and is declared again, so the offsets of a stream start anew.
+    void restart(table_view wanted) {
+        unsettled_.clear();
+        if (is_likely(wanted))
+            next_ = 0;
+    }
+
     /// Returns the arguments for the next basic.consume; `wanted` are the user's. It rewinds,
     /// unless all unsettled deliveries have a tag above `last_seen_tag`: the program has yet to
     /// take those. If nothing has come yet, a consumer that began at the stream's end, which is the

@@ -93,8 +93,22 @@ topology::binding topology::parse_binding(const entry& each) {
     return {each.what, m.source, m.destination, m.routing_key, m.arguments};
 }
 
+void topology::note_sent(const encoded_method& request) {
+    if (request.id == q::delete_::id && !request.fault)
+        deletions_.emplace(decoded<q::delete_>(request.arguments).queue);
+}
+
+void topology::note_answer(const encoded_method& request) {
+    if (request.id != q::delete_::id || request.fault)
+        return;
+    const std::string_view queue = decoded<q::delete_>(request.arguments).queue;
+    if (const auto found = deletions_.find(queue); found != deletions_.end())
+        deletions_.erase(found);
+}
+
 void topology::note(channel_id where, const encoded_method& request, std::string_view reply,
                     time_point now) {
+    note_answer(request);
     if (request.id.class_id == x::declare::id.class_id)
         note_exchange(request);
     else if (request.id.class_id == q::declare::id.class_id)
@@ -194,6 +208,11 @@ std::optional<q::declare> topology::declaration_of(std::string_view queue) const
 bool topology::is_declared_as_non_stream(std::string_view queue) const {
     const auto method = declaration_of(queue);
     return method && method->arguments.get<std::string_view>("x-queue-type") != "stream";
+}
+
+bool topology::is_bound(std::string_view queue) const {
+    const auto found = nodes_.find(key_of(kind::queue, queue));
+    return found != nodes_.end() && !found->second.bindings.empty();
 }
 
 std::string_view topology::last_declared_queue(channel_id where) const {

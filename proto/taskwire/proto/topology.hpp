@@ -2,6 +2,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <optional>
 #include <set>
@@ -85,6 +86,8 @@ class topology {
     /// Only queues with x-expires need `now`.
     void note(channel_id where, const encoded_method& request, std::string_view reply_arguments,
               time_point now = {});
+    /// A request is on its way; `note` or `note_failure` follows.
+    void note_sent(const encoded_method& request);
     /// A request that has failed still shows that its queue is in use, unless that was not found.
     void note_failure(channel_id where, const encoded_method& request, const std::error_code& code,
                       time_point now);
@@ -136,6 +139,10 @@ class topology {
     bool consumer_refused(std::string_view queue, const close_reason& reason);
     /// A consumer has started again. `next_step` may then have further steps.
     void consumer_restored(std::string_view queue);
+    /// Makes the bindings of a queue due again in the present replay or retry.
+    void repeat_bindings(std::string_view queue) { repeat_bindings_to(kind::queue, queue); }
+    /// The queue that the due step declares because it was found missing; otherwise empty.
+    std::string_view redeclared_queue() const;
     /// The exchange that the due step declares or binds from, if it needs a guard that the user
     /// may not bind; otherwise empty.
     std::string unguarded_exchange() const;
@@ -156,6 +163,12 @@ class topology {
     encoded_method with_present_name(encoded_method request) const;
     /// Is that queue recorded, and with no x-queue-type or another one than "stream"?
     bool is_declared_as_non_stream(std::string_view queue) const;
+    /// Does a queue.delete of that queue await its answer?
+    bool is_being_deleted(std::string_view queue) const { return deletions_.contains(queue); }
+    /// Is a binding of that queue recorded?
+    bool is_bound(std::string_view queue) const;
+    /// Is that queue recorded, while the broker's refusal says that it does not exist?
+    bool is_vanished(std::string_view queue, const close_reason& refusal) const;
     /// The recorded declaration of a queue. Its views live until the topology changes.
     std::optional<spec::queue::declare> declaration_of(std::string_view queue) const;
 
@@ -209,6 +222,7 @@ class topology {
     static kind destination_kind(role what);
     static method_id method_of(role what);
 
+    void note_answer(const encoded_method& request);
     void note_exchange(const encoded_method& request);
     void note_queue(channel_id where, const encoded_method& request, std::string_view reply);
     void declare(kind what, std::string_view name, bool auto_delete, std::string arguments);
@@ -240,6 +254,7 @@ class topology {
     bool may_succeed(place position) const;
     bool may_vanish(kind type, std::string_view name) const;
     void pin(kind type, std::string_view name);
+    void repeat_bindings_to(kind type, std::string_view name);
     bool repeat(kind type, std::string_view name);
     bool repeat_missing_end(const entry& refused, const close_reason& reason);
     bool may_pass(const entry& refused, const close_reason& why) const;
@@ -257,6 +272,7 @@ class topology {
     std::unordered_map<std::string, place> renamed_;      ///< queues, by their first name
     std::unordered_map<place, std::string> first_names_;  ///< the same, the other way round
     std::set<std::pair<time_point, place>> expiries_;     ///< of queues
+    std::multiset<std::string, std::less<>> deletions_;   ///< of queues, without an answer yet
     connected_time time_;
     place next_place_ = 1;
     place step_ = 0; ///< the one whose result is due; else the last one done

@@ -8,6 +8,7 @@ namespace taskwire::proto {
 
 void topology::note_failure(channel_id where, const encoded_method& request,
                             const std::error_code& code, time_point now) {
+    note_answer(request);
     if (!request.fault && code != reply_code::not_found)
         note_use(where, request, now);
 }

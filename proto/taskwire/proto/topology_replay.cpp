@@ -158,6 +158,14 @@ std::string topology::unguarded_exchange() const {
     return name;
 }
 
+std::string_view topology::redeclared_queue() const {
+    const auto found = entries_.find(step_);
+    if (!step_due_ || found == entries_.end() || found->second.what != role::queue ||
+        !repeat_counts_.contains(step_))
+        return {};
+    return found->second.name;
+}
+
 std::vector<std::string> topology::temporary_queues() const {
     std::vector<std::string> names;
     for (const auto& [key, entity] : nodes_) {
@@ -285,9 +293,15 @@ bool topology::may_vanish(kind type, std::string_view name) const {
 void topology::pin(kind type, std::string_view name) {
     if (!may_vanish(type, name))
         return;
-    const node& entity = nodes_.at(key_of(type, name));
-    pinned_.insert(entity.declared);
-    for (const place position : entity.bindings) {
+    pinned_.insert(nodes_.at(key_of(type, name)).declared);
+    repeat_bindings_to(type, name);
+}
+
+void topology::repeat_bindings_to(kind type, std::string_view name) {
+    const auto found = nodes_.find(key_of(type, name));
+    if (found == nodes_.end())
+        return;
+    for (const place position : found->second.bindings) {
         const auto ends = parse_binding(entries_.at(position));
         if (destination_kind(ends.what) == type && ends.destination == name &&
             may_succeed(position))
@@ -348,6 +362,10 @@ bool topology::repeat_missing_end(const entry& refused, const close_reason& reas
     const bool names_destination =
         refused.what == role::exchange_binding && is_not_found(reason, shown_name);
     return repeat_first(kind::exchange, names_destination ? ends.destination : ends.source);
+}
+
+bool topology::is_vanished(std::string_view queue, const close_reason& refusal) const {
+    return names_missing_queue(refusal) && declaration_of(queue);
 }
 
 bool topology::consumer_refused(std::string_view queue, const close_reason& reason) {

@@ -19,6 +19,7 @@
 #include <taskwire/detail/consuming/any_handler.hpp>
 #include <taskwire/detail/consuming/batch_collector.hpp>
 #include <taskwire/detail/consuming/consumer_ending.hpp>
+#include <taskwire/detail/consuming/consumer_need.hpp>
 #include <taskwire/detail/consuming/retry_plan.hpp>
 #include <taskwire/detail/session/connection_core.hpp>
 #include <taskwire/message.hpp>
@@ -101,8 +102,8 @@ class consumer_core : public std::enable_shared_from_this<consumer_core> {
     /// The callbacks of a client that starts it again after its connection was lost, or after a
     /// late acknowledgement closed its channel.
     struct keeper {
-        std::function<void()> on_begun;   ///< the first basic.consume goes out
-        std::function<void()> on_unbound; ///< it needs another channel of the same connection
+        std::function<void()> on_begun; ///< the first basic.consume goes out
+        std::function<void(consumer_need)> restore;
         std::function<void()> on_ended;
         /// Sends the program's requests, so that the client can restore what they declare.
         std::function<void(channel_core&, proto::encoded_method, operation_id, reply_callback)>
@@ -116,13 +117,15 @@ class consumer_core : public std::enable_shared_from_this<consumer_core> {
         belongs_to_client_ = true;
     }
     bool belongs_to_client() const { return belongs_to_client_; }
-    /// Waits for its queue after a refusal that may pass, and asks for another channel later. False
-    /// when the refusal is final, or has lasted for too long.
+    /// Waits for its queue after a refusal that may pass, and asks for another channel later; or
+    /// asks for a queue that is gone. False when the refusal is final, or has lasted for too long.
     bool outlasts(const close_reason& refusal);
     /// Was it refused only because it named an offset? It will not do so on the next channel.
     bool was_no_stream(const close_reason& refusal) { return position_.refused(refusal); }
     /// Its first start was refused, so the next one has nothing to resume.
     void forget_position() { position_ = {}; }
+    /// Its queue was deleted, and the client declares and binds it again.
+    void on_queue_renewed();
     /// The broker may have counted it among the queue's consumers.
     bool has_begun() const { return has_begun_; }
     /// A server-named queue has another name on the new connection.
@@ -242,6 +245,12 @@ class consumer_core : public std::enable_shared_from_this<consumer_core> {
     void end_lookahead();
     consumer_ending ending() const;
 
+    // consumer_interruptions.cpp
+    bool outlives(proto::interruption why);
+    void go_on_after(std::chrono::milliseconds pause, bool needs_channel);
+    bool heals_queue() const;
+    bool awaits_own_deletion() const;
+
     // consumer_saving.cpp
     delivery_saver& saver();
     bool is_intercepted(delivery& message);
@@ -267,8 +276,6 @@ class consumer_core : public std::enable_shared_from_this<consumer_core> {
     void pause_when_full();
     void end_on_open_channel(errc why);
     void notify_pool() const;
-    bool outlives(proto::interruption why);
-    void go_on_after(std::chrono::milliseconds pause, bool needs_channel);
     std::string fresh_tag();
     void note_declaration();
     template <class Method>
@@ -299,7 +306,8 @@ class consumer_core : public std::enable_shared_from_this<consumer_core> {
     bool is_run_by_threads_ = false;
     std::atomic<bool> is_end_requested_ = false;
     bool is_renewal_due_ = false;
-    bool was_paused_ = false; ///< by our own basic.cancel, since the last basic.consume
+    bool was_paused_ = false;        ///< by our own basic.cancel, since the last basic.consume
+    bool may_lack_bindings_ = false; ///< it heals its queue, which it has left unwatched
     bool is_stall_timer_armed_ = false;
     bool has_warned_of_stall_ = false;
     bool holds_input_up_ = false; ///< of its connection, until enough was taken

@@ -39,7 +39,7 @@ failure auto_delete_refusal(std::string_view call, const std::string& queue,
 
 proto::subscription_rules consumer_core::rules() const {
     const consumer_options& how = what_.options;
-    const bool goes_on = how.on_cancel == on_cancel::consume_again;
+    const bool goes_on = how.on_cancel != on_cancel::end;
     return {.outlives_cancel = goes_on,
             .outlives_late = goes_on && how.outlives_channel,
             .away_time_max = goes_on ? keeper_.retry_refused_for : std::chrono::milliseconds{0},
@@ -111,7 +111,7 @@ void consumer_core::consume(operation_id operation, close_callback done) {
     if (what_.options.no_ack || prefetch_sent_ == 0 || !declared_.may_be_stream)
         position_.assume_no_stream();
     // A consumer that overlaps with the last one leaves no gap, and needs no offset.
-    const bool may_guess = keeper_.on_unbound && replaced_tag_.empty();
+    const bool may_guess = keeper_.restore && replaced_tag_.empty();
     // `run` settles every delivery that it takes, so none has to come again.
     const auto arguments = position_.begin(what_.arguments, present_time(), may_guess,
                                            is_run() ? 0 : tags_.seen_at_change);
@@ -145,6 +145,8 @@ void consumer_core::consume(operation_id operation, close_callback done) {
                           if (self->calls_)
                               self->calls_->bind(on);
                           self->follow_aim();
+                          if (std::exchange(self->may_lack_bindings_, false) && self->heals_queue())
+                              self->keeper_.restore(consumer_need::bindings);
                           done({});
                       });
 }
@@ -335,87 +337,9 @@ void consumer_core::follow_aim() {
                               return;
                           self->life_.become(state::idle);
                           self->was_paused_ = true;
+                          self->may_lack_bindings_ = self->heals_queue();
                           self->follow_aim();
                       });
-}
-
-void consumer_core::on_cancelled_by_broker(std::string_view tag) {
-    drop_stale_deliveries();
-    position_.rewind();
-    if (tag != consumer_tag_) // it is being replaced
-        return;
-    log(*queue_, log_level::warning, describe(failure{errc::consumer_cancelled}),
-        "queue " + what_.queue);
-    if (!outlives(proto::interruption::cancelled)) // ours and the broker's may have crossed
-        return end_on_open_channel(life_.wants(aim::end) ? errc::cancelled
-                                                         : errc::consumer_cancelled);
-    channel_->attach(consumer_tag_, shared_from_this()); // it still ends with its channel
-}
-
-/// If so, it goes on after a pause.
-bool consumer_core::outlives(proto::interruption why) {
-    const auto pause = life_.interrupted(why, now());
-    if (!pause)
-        return false;
-    go_on_after(*pause, why != proto::interruption::cancelled);
-    return true;
-}
-
-/// If the connection is lost meanwhile, the consumer gets a channel when all are restored.
-void consumer_core::go_on_after(std::chrono::milliseconds pause, bool needs_channel) {
-    again_.expires_at(deadline_after(pause));
-    again_.async_wait(
-        [self = shared_from_this(), on = channel_, needs_channel](std::error_code stopped) {
-            if (stopped || self->ended_ || self->channel_ != on)
-                return;
-            if (!needs_channel) {
-                self->life_.become(state::idle);
-                self->follow_aim();
-            } else if (!on->owner().has_ended()) {
-                self->keeper_.on_unbound();
-            }
-        });
-    follow_aim();
-}
-
-/// When a node goes down, RabbitMQ cancels the consumers of its queues, and knows no such queue
-/// until the node is back.
-bool consumer_core::outlasts(const close_reason& refusal) {
-    return keeper_.on_unbound && refusal.method == spec::basic::consume::id &&
-           proto::may_pass_when_restoring(refusal) && outlives(proto::interruption::away);
-}
-
-void consumer_core::on_closed() {
-    life_.become(state::idle);
-    again_.cancel();
-    let_input_go();
-    drop_stale_deliveries();
-    const close_reason& why = *channel_->reason();
-    if (ended_ && why.code) // it keeps its own reason
-        return;
-    const bool is_restored =
-        keeper_.on_ended && channel_->owner().has_ended() && !what_.options.on_demand;
-    const bool is_late = keeper_.on_ended && rules().outlives_late &&
-                         proto::interruption_of(why) == proto::interruption::late;
-    // After a wrong call, reply or offset the consumer needs only another channel. Without the
-    // permission to publish, every reply would be refused.
-    const bool is_reply_refused = is_run() && why.method == spec::basic::publish::id &&
-                                  why.code != reply_code::access_refused;
-    const bool was_wrong =
-        keeper_.on_ended && !is_late && (calls_ || is_reply_refused || was_no_stream(why));
-    if (!is_restored && !is_late && !was_wrong) {
-        if (!outlasts(why))
-            end(channel_->closed_failure());
-    } else if (life_.wants(aim::end)) {
-        end({errc::cancelled});
-    } else if (is_restored) {
-        life_.shorten_pause();
-        follow_aim();
-    } else if (is_late) {
-        outlives(proto::interruption::late);
-    } else {
-        go_on_after(what_.options.consume_again_pause, true);
-    }
 }
 
 } // namespace taskwire::detail

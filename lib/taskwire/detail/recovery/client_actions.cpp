@@ -153,6 +153,13 @@ void client_core::execute(restoration_action::rename_queue& action) {
     consumers_.at(action.id).core->rename_queue(std::move(action.name));
 }
 
+void client_core::execute(const restoration_action::renew_queue& action) {
+    warn_of_deletion(action.name);
+    for (const auto& [id, consumer] : consumers_)
+        if (consumer.core->queue_name() == action.name)
+            consumer.core->on_queue_renewed();
+}
+
 void client_core::execute(const restoration_action::end_member& action) {
     end_member(publishers_, action.id, action.fault);
     end_member(consumers_, action.id, action.fault);

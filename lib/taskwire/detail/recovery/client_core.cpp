@@ -226,9 +226,10 @@ void client_core::open_consumer(consumer_request what, operation_id operation,
         return done(not_connected(), nullptr);
     what.queue = restoration_.topology().present_name(what.queue);
     auto core = std::make_shared<consumer_core>(*queue_, std::move(what));
-    const member_id id = restoration_.add_consumer(core->queue_name());
+    const member_id id = restoration_.add_consumer(
+        core->queue_name(), core->options().on_cancel == on_cancel::declare_again);
     core->keep({.on_begun = [this, id] { restoration_.on_begun(id); },
-                .on_unbound = [this, id] { on_unbound(id); },
+                .restore = [this, id](consumer_need need) { restore(id, need); },
                 .on_ended =
                     [this, id] {
                         restoration_.on_ended(id, now());
@@ -243,6 +244,16 @@ void client_core::open_consumer(consumer_request what, operation_id operation,
 
 void client_core::on_unbound(member_id id) {
     restoration_.on_unbound(id);
+    execute_actions();
+}
+
+void client_core::restore(member_id consumer, consumer_need need) {
+    if (need == consumer_need::channel)
+        restoration_.on_unbound(consumer);
+    else if (need == consumer_need::queue)
+        restoration_.on_queue_missing(consumer, now());
+    else
+        restoration_.on_bindings_in_doubt(consumer, now());
     execute_actions();
 }
 

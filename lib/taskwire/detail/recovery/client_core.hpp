@@ -125,6 +125,7 @@ class client_core : public std::enable_shared_from_this<client_core> {
     void execute(const restoration_action::give_up& action);
     void stop(close_reason reason = {});
     void on_unbound(member_id id);
+    void restore(member_id consumer, consumer_need need);
     bool has_ended() const { return restoration_.has_ended(); }
     failure not_connected() const;
 
@@ -149,6 +150,7 @@ class client_core : public std::enable_shared_from_this<client_core> {
     void execute(const restoration_action::confirm_consumer& action);
     void execute(const restoration_action::refuse_consumer& action);
     void execute(restoration_action::rename_queue& action);
+    void execute(const restoration_action::renew_queue& action);
     void execute(const restoration_action::end_member& action);
     void execute(const restoration_action::ready& action);
 
@@ -156,6 +158,7 @@ class client_core : public std::enable_shared_from_this<client_core> {
     void execute(restoration_action::report& action);
     void execute(const restoration_action::warn_of_unguarded& action);
     void execute(const restoration_action::warn_of_interruptions& action);
+    void warn_of_deletion(const std::string& queue) const;
     void print_if_unobserved(std::string_view line) const;
 
     std::shared_ptr<completion_queue> queue_;

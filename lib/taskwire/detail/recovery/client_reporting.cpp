@@ -38,11 +38,12 @@ std::string mention_others(std::size_t count) {
 
 /// What an event reports as given up, in one line; empty if nothing is.
 template <class Event>
-std::string summarize_failures(const Event& event) {
+std::string summarize_failures(const Event& event, bool follows_deletion) {
     if constexpr (requires { event.failures; }) {
         if (!event.failures.empty()) {
             const auto& first = event.failures.front();
-            return "not restored after a reconnect: " + first.what + ": " + describe(first.why) +
+            const std::string cause = follows_deletion ? "a queue's deletion" : "a reconnect";
+            return "not restored after " + cause + ": " + first.what + ": " + describe(first.why) +
                    mention_others(event.failures.size());
         }
     }
@@ -70,6 +71,14 @@ void client_core::execute(const restoration_action::warn_of_unguarded& action) {
         print_if_unobserved(text);
 }
 
+void client_core::warn_of_deletion(const std::string& queue) const {
+    const auto text =
+        "queue '" + queue + "' was deleted, so messages may be missing; declaring it again";
+    log(*queue_, log_level::warning, text);
+    if (!options_.connect.on_log) // no event tells of it
+        print_to_stderr(text);
+}
+
 /// Queued with the completions: deliveries of the lost connection may still be among them.
 void client_core::execute(restoration_action::report& action) {
     any_client_event& event = action.event;
@@ -80,7 +89,7 @@ void client_core::execute(restoration_action::report& action) {
     std::visit(
         [this](const auto& each) {
             log_event(*queue_, each);
-            print_if_unobserved(summarize_failures(each));
+            print_if_unobserved(summarize_failures(each, restoration_.has_healed()));
         },
         event);
     if (const auto* completed = std::get_if<client_event::completed>(&event);

@@ -141,6 +141,7 @@ void client_requests::send(proto::encoded_method method, operation_id operation,
     method = client_.restoration_.topology().with_present_name(std::move(method));
     if (method.id == spec::basic::get::id)
         return get(std::move(method), operation, std::move(done));
+    client_.restoration_.topology().note_sent(method);
     auto use = [this, owner = client_.shared_from_this(), method = std::move(method), operation,
                 done = std::move(done)](const failure& open_fault,
                                         const std::shared_ptr<channel_core>& channel) mutable {
@@ -168,6 +169,7 @@ client_requests::member_sender client_requests::sender_for(member_id member) {
         method = client_.restoration_.topology().with_present_name(std::move(method));
         if (!proto::topology::is_noted(method.id))
             return channel.request(std::move(method), operation, std::move(done));
+        client_.restoration_.topology().note_sent(method);
         reply_callback on_reply =
             [this, owner = client_.shared_from_this(), member, channel_id = channel.id(), method,
              done = std::move(done)](const failure& fault,

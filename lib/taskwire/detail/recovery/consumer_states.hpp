@@ -35,6 +35,7 @@ class consumer_states {
         bool is_new = true;                              ///< it has never started
         bool has_begun = false;                          ///< the topology counts it
         bool is_closed = false; ///< it has ended, but an answer or a pass is still due for it
+        bool heals_queue = false;
         proto::channel_id watched_channel{}; ///< of the last time that it was `watched`
         close_reason away_reason{};
     };

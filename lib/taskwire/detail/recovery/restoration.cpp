@@ -92,6 +92,8 @@ void restoration::forget_connection() {
     step_ = {};
     set_wait(wait::none);
     awaited_publishers_.clear();
+    has_healed_ = is_precaution_ = false;
+    doubting_consumers_.clear();
     consumers_.for_each([this](consumer& entry) {
         entry.watched_channel = {};
         if (entry.is_closed)
@@ -181,6 +183,7 @@ void restoration::follow(const proto::recovery_action::replay& action, time_poin
         topology_.begin_retry(pass_.is_last);
     } else {
         report_ = {};
+        list_unchecked_queues();
         former_queues_.begin_replay(topology_.temporary_queues());
         topology_.begin_replay(pass_.is_last);
     }
@@ -224,10 +227,11 @@ void restoration::follow(const proto::recovery_action::done& action, time_point 
     push(restoration_action::ready{});
 }
 
-/// A rebinding pass that has changed nothing is not reported.
+/// A rebinding pass or a precaution that has changed nothing is not reported.
 void restoration::report_completion() {
     auto report = std::exchange(report_, {});
-    if (is_rebinding_ && rebound_.empty() && report.failures.empty() && report.renamed.empty())
+    const bool is_routine = std::exchange(is_precaution_, false) || is_rebinding_;
+    if (is_routine && rebound_.empty() && report.failures.empty() && report.renamed.empty())
         return;
     push(restoration_action::report{
         client_event::completed{report.restored, report.consumers, std::move(report.failures),

@@ -33,6 +33,10 @@ namespace taskwire::detail {
 /// the broker refuses for a while is put off, and further passes try it again. When those
 /// have ended, *rebinding* passes go on for the bindings whose exchange is still missing.
 ///
+/// A consumer that *heals* its deleted queue gets a further pass on the same connection. The first
+/// pass checks such a queue before it declares it, so that a deletion during the outage is
+/// reported.
+///
 /// A request to a durable classic queue on a crashed node blocks its channel for 60 s: the queue is
 /// *silent*. A slow broker looks the same, and there the queue may not exist yet. So a silent
 /// declaration is never skipped. It is repeated with no-wait, which creates a missing queue but
@@ -54,11 +58,15 @@ class restoration {
     void retry_now(time_point now) { advance(proto::recovery_event::retry_now{}, now); }
     void stop(close_reason reason, time_point now);
     member_id add_publisher();
-    member_id add_consumer(std::string queue);
+    member_id add_consumer(std::string queue, bool heals_queue = false);
 
     // the members
     /// A member has lost its channel, but not the connection.
     void on_unbound(member_id id);
+    /// A consumer that heals its queue was refused, and has lost its channel: the queue is gone.
+    void on_queue_missing(member_id id, time_point now);
+    /// Such a consumer has subscribed again, to a queue that may be a new one without bindings.
+    void on_bindings_in_doubt(member_id id, time_point now);
     /// A consumer sends its first basic.consume.
     void on_begun(member_id id);
     /// The topology has noted a request on the member's own channel.
@@ -99,6 +107,8 @@ class restoration {
     /// The index of the endpoint of the present or last attempt.
     std::size_t endpoint() const { return endpoint_; }
     std::uint64_t loss_count() const { return loss_count_; }
+    /// Has healing started a pass on the present connection?
+    bool has_healed() const { return has_healed_; }
     /// Why the last attempt of the present outage has failed, if one has.
     const failure& last_fault() const { return last_fault_; }
 
@@ -122,11 +132,13 @@ class restoration {
     struct publisher {
         bool is_new = true; ///< it has never started
     };
+    /// Which queue a step asks for with a passive declaration.
+    enum class queue_check : std::uint8_t { none, former, healed };
     /// The step whose answer is due.
     struct step {
         proto::channel_id channel{};
         std::string no_wait_queue{}; ///< empty unless it is a queue.declare with no-wait
-        bool is_check = false;       ///< of a former queue
+        queue_check check = queue_check::none;
     };
 
     // restoration.cpp: connections, passes and their reports
@@ -152,6 +164,14 @@ class restoration {
     bool may_be_silent(const std::optional<spec::queue::declare>& queue) const;
     void warn_if_unguarded(bool has_failed);
     void report_topology();
+
+    // restoration_healing.cpp
+    void begin_healing(time_point now);
+    void report_if_healing();
+    void list_unchecked_queues();
+    std::optional<std::string> take_unchecked_queue(const proto::encoded_method& next_step);
+    void on_healed_queue_answer(const step& check, const failure& fault, time_point now);
+    void repeat_doubtful_bindings();
 
     // restoration_members.cpp
     bool takes_members() const;
@@ -205,13 +225,17 @@ class restoration {
     proto::recovery_action::replay pass_;
     bool is_complete_ = false; ///< the last pass has put nothing off
     bool is_rebinding_ = false;
+    bool has_healed_ = false;
+    bool is_precaution_ = false; ///< the pass only repeats bindings that are in doubt
     phase phase_ = phase::none;
     step step_;
     wait wait_ = wait::none;
     time_point wait_end_ = never;
     std::uint64_t probe_count_ = 0;
     client_event::recovered report_;
-    std::vector<std::string> rebound_; ///< for the next `completed`
+    std::vector<std::string> rebound_;          ///< for the next `completed`
+    std::vector<member_id> doubting_consumers_; ///< see `on_bindings_in_doubt`
+    std::set<std::string> unchecked_queues_;    ///< of healing consumers, in the first pass
 };
 
 } // namespace taskwire::detail

@@ -72,6 +72,10 @@ struct rename_queue {
     member_id id = 0; ///< of a consumer
     std::string name;
 };
+/// The queue of a consumer that heals it was deleted, and the next step declares it again.
+struct renew_queue {
+    std::string name;
+};
 struct end_member {
     member_id id = 0;
     failure fault;
@@ -99,8 +103,8 @@ struct give_up {
 
 using any = std::variant<connect, disconnect, close_channel, open_step_channel, send_step,
                          open_probe, open_publisher, start_publisher, open_consumer, start_consumer,
-                         confirm_consumer, refuse_consumer, rename_queue, end_member, report,
-                         warn_of_unguarded, warn_of_interruptions, ready, give_up>;
+                         confirm_consumer, refuse_consumer, rename_queue, renew_queue, end_member,
+                         report, warn_of_unguarded, warn_of_interruptions, ready, give_up>;
 
 } // namespace restoration_action
 } // namespace taskwire::detail

@@ -47,9 +47,9 @@ member_id restoration::add_publisher() {
     return last_member_;
 }
 
-member_id restoration::add_consumer(std::string queue) {
+member_id restoration::add_consumer(std::string queue, bool heals_queue) {
     topology_.consumer_opened(queue);
-    consumers_.add(++last_member_, std::move(queue));
+    consumers_.add(++last_member_, std::move(queue)).heals_queue = heals_queue;
     on_unbound(last_member_);
     return last_member_;
 }
@@ -152,6 +152,7 @@ void restoration::open_consumer(consumer& entry, state next) {
 void restoration::end_pass_if_restored(time_point now) {
     if (!awaited_publishers_.empty() || consumers_.has(state::starting, state::watched))
         return;
+    repeat_doubtful_bindings();
     if (!consumers_.has(state::orphaned) && !topology_.next_step())
         return end_pass(now);
     phase_ = phase::repair;

@@ -57,11 +57,17 @@ void restoration::send_step(proto::channel_id channel, time_point now) {
     step_ = {channel};
     const auto former_queue =
         topology_.unguarded_exchange().empty() ? std::nullopt : former_queues_.next(now);
-    if (former_queue) {
-        step_ = {.channel = channel, .no_wait_queue = *former_queue, .is_check = true};
+    const auto ask_for = [&](std::string queue, queue_check check) {
         method = proto::encode_method(
-            spec::queue::declare{.queue = *former_queue, .passive = true, .durable = false});
+            spec::queue::declare{.queue = queue, .passive = true, .durable = false});
+        step_ = {.channel = channel, .no_wait_queue = std::move(queue), .check = check};
+    };
+    if (former_queue) {
+        ask_for(*former_queue, queue_check::former);
+    } else if (auto healed_queue = take_unchecked_queue(*method)) {
+        ask_for(std::move(*healed_queue), queue_check::healed);
     } else if (method->id == spec::queue::declare::id) {
+        report_if_healing();
         const auto declaration = proto::decoded<spec::queue::declare>(method->arguments);
         if (may_be_silent(declaration) && silence_ == silence::none)
             set_wait(wait::declaration, now + answer_time);
@@ -88,8 +94,10 @@ void restoration::on_step_answer(proto::channel_id channel, failure fault,
     if (channel != step_.channel) // it was silent, and has been repeated
         return release(channel);
     const step answered = std::exchange(step_, {});
-    if (answered.is_check)
+    if (answered.check == queue_check::former)
         return on_former_queue_answer(answered, fault, now);
+    if (answered.check == queue_check::healed)
+        return on_healed_queue_answer(answered, fault, now);
     set_wait(wait::none);
     const close_reason reason = reason_of(fault);
     if (!answered.no_wait_queue.empty()) // the answer is that of the basic.qos

@@ -36,11 +36,16 @@ void channel::handle(const spec::exchange::unbind& method) {
     client_.send(number_, spec::exchange::unbind_ok{});
 }
 
-void channel::handle(spec::queue::declare method) {
+const queue& channel::declare(spec::queue::declare method) {
     if (method.passive)
         method.queue = resolve(method.queue);
     const queue& declared = host_.declare(method, &client_);
     last_queue_ = declared.name;
+    return declared;
+}
+
+void channel::handle(const spec::queue::declare& method) {
+    const queue& declared = declare(method);
     const auto message_count = static_cast<std::uint32_t>(declared.ready().size());
     const auto consumer_count = static_cast<std::uint32_t>(declared.consumers.size());
     client_.send(number_, spec::queue::declare_ok{declared.name, message_count, consumer_count});

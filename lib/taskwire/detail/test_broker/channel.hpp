@@ -32,6 +32,8 @@ class channel {
     void on_content(const frame& part);
     /// Ends a consumer without a reply.
     void cancel(std::string_view consumer_tag);
+    /// Declares a queue without a reply.
+    const queue& declare(spec::queue::declare method);
 
   private:
     /// A message whose content is still arriving.
@@ -66,7 +68,7 @@ class channel {
     void handle(const spec::exchange::delete_& method);
     void handle(const spec::exchange::bind& method);
     void handle(const spec::exchange::unbind& method);
-    void handle(spec::queue::declare method);
+    void handle(const spec::queue::declare& method);
     void handle(const spec::queue::bind& method);
     void handle(const spec::queue::unbind& method);
     void handle(const spec::queue::purge& method);

@@ -21,6 +21,11 @@ Close make_close(const refusal& reason, method_id cause) {
             cause.class_id, cause.method_number};
 }
 
+/// The flags of queue.declare follow the method's id, a reserved short and the name.
+bool has_no_wait(std::string_view payload, const spec::queue::declare& method) {
+    return (static_cast<unsigned char>(payload[7 + method.queue.size()]) & 0x10U) != 0;
+}
+
 } // namespace
 
 void connection::receive(std::string_view bytes) {
@@ -129,9 +134,12 @@ void connection::on_method(const frame& next, method_id id) {
         channels_.erase(number);
         client.send(number, spec::channel::close_ok{});
     } else if (channels_.contains(number)) {
-        // The codec leaves no-wait reserved. The client sets it only in basic.cancel.
+        // The codec leaves no-wait reserved. The client sets it only in these two methods.
+        const auto* const declaration = std::get_if<spec::queue::declare>(&method);
         if (id == spec::basic::cancel::id && next.payload.back() != 0)
             channels_.at(number).cancel(std::get<spec::basic::cancel>(method).consumer_tag);
+        else if (declaration != nullptr && has_no_wait(next.payload, *declaration))
+            channels_.at(number).declare(*declaration);
         else
             channels_.at(number).on_method(method);
     }
