@@ -221,6 +221,26 @@ TEST_SUITE("contract") {
         program.stop();
     }
 
+    TEST_CASE_TEMPLATE("an observer sees a batch as one call", Service, asio_service,
+                       blocking_service) {
+        watched_queue rows;
+        rows.fill(rows.queue, {"0", "bad"});
+        journal calls;
+        journal results;
+        auto options = rows.program_options();
+        options.observer.on_handler = [&](const observed_handler& call) {
+            return [&results, size = call.deliveries.size()](const std::exception_ptr& thrown) {
+                results.add(std::to_string(size) + (thrown ? " threw" : " returned"));
+            };
+        };
+        Service program{options, {.on_throw = on_throw::reject}};
+        program.start_batches(rows.queue, {.prefetch_count = 2},
+                              {.size_max = 2, .wait_max = endless},
+                              refusing_bad_rows<permanent_error>(calls));
+        CHECK(results.await(3) == texts{"2 threw", "1 returned", "1 threw"});
+        program.stop();
+    }
+
     TEST_CASE_TEMPLATE("run_batches names the option that it cannot follow", Service, asio_service,
                        blocking_service) {
         struct refused_options {
