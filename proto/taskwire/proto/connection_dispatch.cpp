@@ -293,6 +293,7 @@ void connection::on_channel_close(channel& where, const spec::channel::close& me
                     printable(method.reply_text),
                     true,
                     {method.class_id, method.method_id},
+                    /*endpoint=*/{},
                     close_scope::channel};
     if (!where.reason.code) // without a code it would look as if we had closed it
         where.reason.code = errc::channel_closed;

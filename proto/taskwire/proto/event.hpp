@@ -43,9 +43,9 @@ struct close_reason {
     std::string text;     ///< the broker's text, or ours
     bool by_peer = false;
     method_id method{}; ///< the method that the closing side blames; {0, 0}: none
-    close_scope scope = close_scope::none; ///< whether the channel or the connection has closed
     /// "host:port" of the connection, or of the last attempt. The machines leave it empty.
     std::string endpoint{};
+    close_scope scope = close_scope::none; ///< whether the channel or the connection has closed
 };
 
 /// A message's properties and body, as delivered, returned or got.

@@ -102,7 +102,8 @@ void session::on_credentials(std::error_code fault) {
 
 void session::give_up_connecting(std::error_code fault, std::string_view why) {
     machine_.on_lost(fault);
-    reason_ = with_endpoint({fault, std::string{why}, false, {}, close_scope::connection});
+    reason_ =
+        with_endpoint({.code = fault, .text = std::string{why}, .scope = close_scope::connection});
     drain_events();
     finish();
 }
