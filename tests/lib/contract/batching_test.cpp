@@ -54,6 +54,20 @@ TEST_SUITE("contract") {
         }
     }
 
+    TEST_CASE_TEMPLATE("raising the prefetch keeps the order of messages that arrive meanwhile",
+                       Service, asio_service, blocking_service) {
+        for (int round = 0; round < 5; ++round) {
+            watched_queue rows;
+            journal calls;
+            Service program{rows.program_options(), {}};
+            program.start_batches(rows.queue, {}, {.size_max = 4, .wait_max = endless},
+                                  recording(calls));
+            rows.fill(rows.queue, {"0", "1", "2", "3"});
+            CHECK(calls.await(1) == texts{"0 1 2 3"});
+            program.stop();
+        }
+    }
+
     TEST_CASE_TEMPLATE("a partial batch is handed over after wait_max", Service, asio_service,
                        blocking_service) {
         watched_queue rows;

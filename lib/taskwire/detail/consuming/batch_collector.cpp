@@ -1,6 +1,7 @@
 #include <taskwire/detail/consuming/batch_collector.hpp>
 
 #include <algorithm>
+#include <utility>
 
 #include <taskwire/detail/consuming/consumer_core.hpp>
 #include <taskwire/detail/consuming/delivery_order.hpp>
@@ -44,8 +45,11 @@ void batch_collector::serve_waiters() {
         timer_.cancel();
         if (consumer_.ready().empty())
             waiters_.complete_all(consumer_.ended());
-    } else if (!is_timer_armed_ && !waiters_.empty() && consumer_.has_ready()) {
-        arm_timer();
+    } else if (!waiters_.empty() && !is_raising_prefetch_) {
+        if (wanted_prefetch_ != 0 && !consumer_.is_ending() && consumer_.is_prefetch_used_up())
+            raise_prefetch();
+        else if (!is_timer_armed_ && consumer_.has_ready())
+            arm_timer();
     }
 }
 
@@ -58,7 +62,7 @@ bool batch_collector::is_complete() const {
     const auto& ready = consumer_.ready();
     return ready.size() >= options_.size_max || is_single(ready.front()) ||
            ready.front().redelivered() != ready.back().redelivered() || consumer_.is_ending() ||
-           consumer_.is_prefetch_used_up();
+           (wanted_prefetch_ == 0 && !is_raising_prefetch_ && consumer_.is_prefetch_used_up());
 }
 
 /// The wait starts no earlier than a handler's return, whose acknowledgements let the broker send
@@ -66,6 +70,21 @@ bool batch_collector::is_complete() const {
 time_point batch_collector::deadline() const {
     const auto start = std::max(waiting_since_, arrival_of(consumer_.ready().front()));
     return proto::saturating_add(start, options_.wait_max);
+}
+
+/// A refusal ends the consumer.
+void batch_collector::raise_prefetch() {
+    is_raising_prefetch_ = true;
+    const auto count =
+        std::max(std::exchange(wanted_prefetch_, 0), consumer_.options().prefetch_count);
+    const auto go_on = [this, consumer = consumer_.weak_from_this()] {
+        if (const auto owner = consumer.lock()) {
+            is_raising_prefetch_ = false;
+            serve_waiters();
+        }
+    };
+    consumer_.set_prefetch(
+        count, 0, [&queue = consumer_.queue(), go_on](const failure&) { queue.push(go_on); });
 }
 
 /// A later batch has a later deadline, so a batch that fills up in time leaves the timer running.
@@ -80,7 +99,7 @@ void batch_collector::arm_timer() {
 
 void batch_collector::on_timer() {
     is_timer_armed_ = false;
-    if (!waiters_.empty() && consumer_.has_ready() && deadline() <= now())
+    if (!waiters_.empty() && !is_raising_prefetch_ && consumer_.has_ready() && deadline() <= now())
         waiters_.complete_first({}, take());
     serve_waiters();
 }

@@ -28,6 +28,9 @@ class batch_collector {
     std::size_t capacity() const { return capacity_; }
     /// Makes room for twice the demand, so that batches can arrive while all handlers work.
     void reserve(std::uint16_t demand) { capacity_ = std::max(capacity_, std::size_t{2} * demand); }
+    /// Sets the prefetch once a handler waits, and the present one is used up. No delivery can then
+    /// cross the cancel of the old subscription, which a quorum queue would requeue out of order.
+    void raise_prefetch_later(std::uint16_t count) { wanted_prefetch_ = count; }
 
     /// Calls back with the next batch, or with the consumer's end once no delivery is left.
     void next(operation_id operation, batch_waiters::done_callback done);
@@ -45,6 +48,7 @@ class batch_collector {
     bool is_single(delivery_id message) const;
     bool is_complete() const;
     time_point deadline() const;
+    void raise_prefetch();
     void arm_timer();
     void on_timer();
 
@@ -55,6 +59,8 @@ class batch_collector {
     time_point waiting_since_{}; ///< without a break, for any handler
     delivery_id last_single_;    ///< the deliveries up to this one are from batches that were split
     asio::steady_timer timer_;
+    std::uint16_t wanted_prefetch_ = 0; ///< 0 unless it has yet to be raised
+    bool is_raising_prefetch_ = false;  ///< an acknowledgement would let a delivery cross
     bool is_timer_armed_ = false;
 };
 

@@ -32,21 +32,23 @@ failure set_up_run(consumer_core& consumer, std::uint16_t handler_count,
     if (batching && batching->size_max == 0)
         return invalid_options("batch_options::size_max is 0: give 1 or more");
     const auto demand = demand_of(handler_count, batching);
-    if (!consumer.prefetches(demand)) {
-        if (!consumer.may_overlap() || (batching && keeps_order(consumer)))
-            return invalid_options(std::string{batching
-                                                   ? "batch_options::size_max, for each handler,"
-                                                   : "run_options::concurrency"} +
-                                   " is above the consumer's prefetch_count, and this consumer "
-                                   "cannot safely subscribe again: raise that to " +
-                                   std::to_string(demand));
-        // Delayed acknowledgements can take up half of the prefetch. A refusal ends the consumer.
-        const std::size_t factor = consumer.options().ack_delay.count() > 0 ? 2 : 1;
-        consumer.set_prefetch(as_prefetch(factor * demand), 0, [](const failure&) {});
-    }
+    const bool needs_more = !consumer.prefetches(demand);
+    if (needs_more && (!consumer.may_overlap() || (batching && keeps_order(consumer))))
+        return invalid_options(std::string{batching ? "batch_options::size_max, for each handler,"
+                                                    : "run_options::concurrency"} +
+                               " is above the consumer's prefetch_count, and this consumer cannot "
+                               "safely subscribe again: raise that to " +
+                               std::to_string(demand));
+    // Delayed acknowledgements can take up half of the prefetch.
+    const std::size_t factor = consumer.options().ack_delay.count() > 0 ? 2 : 1;
+    const auto raised_prefetch = as_prefetch(factor * demand);
     if (batching) {
         consumer.collect_batches(*batching);
         consumer.batches().reserve(demand);
+        if (needs_more)
+            consumer.batches().raise_prefetch_later(raised_prefetch);
+    } else if (needs_more) { // a refusal ends the consumer
+        consumer.set_prefetch(raised_prefetch, 0, [](const failure&) {});
     }
     return {};
 }
