@@ -56,6 +56,13 @@ TEST_SUITE("subscription") {
         CHECK_FALSE(life.interrupted(interruption::cancelled, noon));
     }
 
+    TEST_CASE("the pause after a cancel is short again after a quiet time") {
+        proto::subscription life{{.outlives_cancel = true}};
+        CHECK(life.interrupted(interruption::cancelled, noon) == 100ms);
+        CHECK(life.interrupted(interruption::cancelled, noon + 30s) == 200ms);
+        CHECK(life.interrupted(interruption::cancelled, noon + 61s) == 100ms);
+    }
+
     TEST_CASE("waits for a queue that is away, for each outage anew") {
         proto::subscription life{{.away_time_max = 1min, .away_pause_max = 150ms}};
         CHECK(life.interrupted(interruption::away, noon) == 100ms);

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include <taskwire/proto/saturating.hpp>
+
 namespace taskwire::proto {
 namespace {
 
@@ -35,8 +37,12 @@ subscription::interrupted(interruption why, std::chrono::steady_clock::time_poin
     if (wants(aim::end) || !outlives(why, now))
         return std::nullopt;
     state_ = state::waiting;
-    const auto pause = pause_.next();
-    return why == interruption::away ? std::min(pause, rules_.away_pause_max) : pause;
+    if (why == interruption::cancelled && now > saturating_add(pause_end_, rules_.pause_max))
+        pause_.reset();
+    const auto grown = pause_.next();
+    const auto pause = why == interruption::away ? std::min(grown, rules_.away_pause_max) : grown;
+    pause_end_ = saturating_add(now, pause);
+    return pause;
 }
 
 bool subscription::outlives(interruption why, std::chrono::steady_clock::time_point now) {

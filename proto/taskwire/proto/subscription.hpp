@@ -53,7 +53,8 @@ class subscription {
 
     // in
     void become(state next);
-    /// Pauses grow until a delivery comes: a queue without a leader may cancel over and over.
+    /// Pauses grow until a delivery comes, or the subscription outlasts the longest pause: a queue
+    /// without a leader may cancel over and over.
     void shorten_pause() { pause_.reset(); }
     /// Returns the pause after which it goes on; nothing if it ends.
     std::optional<std::chrono::milliseconds> interrupted(interruption why,
@@ -75,6 +76,7 @@ class subscription {
     subscription_rules rules_;
     growing_pause pause_;
     std::optional<std::chrono::steady_clock::time_point> away_since_;
+    std::chrono::steady_clock::time_point pause_end_{}; ///< of the last pause
     aim aim_ = aim::consume;
     state state_ = state::idle;
 };
