@@ -105,7 +105,8 @@ inline void set_error(otel::trace::Span& span, std::string_view type, std::strin
 }
 
 /// The span is a child of the caller's active span. If the program has put another trace's context
-/// into the message, that context stays, and the span links to it.
+/// into the message, that context stays, and the span links to it. Without an active span, that
+/// context is also its parent.
 inline taskwire::publish_observation trace_publish(otel::trace::Tracer& tracer,
                                                    taskwire::observed_publish& message) {
     const auto& method = message.method();
@@ -115,6 +116,8 @@ inline taskwire::publish_observation trace_publish(otel::trace::Tracer& tracer,
     if (carried.IsValid() && carried.trace_id() != active.trace_id())
         links.emplace_back(carried, attribute_list{});
     otel::trace::StartSpanOptions options;
+    if (carried.IsValid() && !active.IsValid())
+        options.parent = carried;
     options.kind =
         links.empty() ? otel::trace::SpanKind::kProducer : otel::trace::SpanKind::kClient;
     auto span = start_span(tracer, "send", destination_of(method.exchange, method.routing_key),

@@ -176,7 +176,9 @@ TEST_CASE_FIXTURE(traced_site, "a message keeps the context of another trace") {
                 .confirmed());
     const auto stored = sender.request(spec::basic::get{queue, true}).message;
     CHECK((stored.headers() == own.view()));
-    CHECK(span("send traced-orders").GetLinks().size() == 1);
+    const auto& sent = span("send traced-orders");
+    REQUIRE(sent.GetLinks().size() == 1);
+    CHECK((sent.GetParentSpanId() == sent.GetLinks().front().GetSpanContext().span_id()));
 }
 
 TEST_CASE_FIXTURE(traced_site, "a failed publish and an exception mark their spans") {
