@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include <taskwire/detail/session/channel_core.hpp>
+#include <taskwire/detail/session/session.hpp>
 #include <taskwire/printable.hpp>
 #include <taskwire/proto/saturating.hpp>
 
@@ -197,13 +199,18 @@ void failed_deliveries::on_success(delivery_id message, bool is_redelivered) {
 
 void failed_deliveries::acknowledge(delivery_span batch) {
     bool is_late = false;
-    for (const auto& message : batch) {
+    const auto acknowledge_one = [&](const delivery& message) {
         on_success(message, message.redelivered());
         const spec::basic::ack method{message.delivery_tag()};
         if (!consumer_->options().no_ack &&
             consumer_->settle(message.channel(), method) == settle_result::stale)
             is_late = true;
-    }
+    };
+    if (batch.size() > 1)
+        consumer_->channel()->owner().group_commands(
+            [&] { std::ranges::for_each(batch, acknowledge_one); });
+    else if (!batch.empty())
+        acknowledge_one(batch.front());
     if (is_late)
         log(consumer_->queue(), log_level::warning, late_handler_warning,
             "queue " + consumer_->queue_name());

@@ -64,6 +64,19 @@ class session final : public connection_core, public std::enable_shared_from_thi
         }
         return send(where, method);
     }
+    /// Calls a function, and writes nothing before its end, so that its acknowledgements can merge.
+    template <class Function>
+    void group_commands(const Function& function) {
+        is_grouping_ = true;
+        try {
+            function();
+        } catch (...) {
+            is_grouping_ = false;
+            throw;
+        }
+        is_grouping_ = false;
+        after_command();
+    }
     /// A consumer has an `ack_delay`, so no blocking read may hold up the timer from now on.
     void expect_delayed_acks() { has_delayed_acks_ = true; }
     void hand_back(proto::channel_id where, std::uint64_t delivery_tag) {
@@ -224,7 +237,7 @@ class session final : public connection_core, public std::enable_shared_from_thi
     }
     void write_early(duration still = {}) {
         const auto enough = still < early_write_after ? early_write_min : 1;
-        if (!pending_.write && machine_.queued_bytes() >= enough)
+        if (!pending_.write && machine_.queued_bytes() >= enough && !is_grouping_)
             flush();
     }
     std::optional<proto::publish_result> publish_if_direct_reply(proto::channel_id where,
@@ -295,6 +308,7 @@ class session final : public connection_core, public std::enable_shared_from_thi
     state state_ = state::connecting;
     pending_operations pending_;
     bool in_turn_ = false;
+    bool is_grouping_ = false;
     bool has_delayed_acks_ = false;
 };
 
