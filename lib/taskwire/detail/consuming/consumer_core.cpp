@@ -260,7 +260,8 @@ void consumer_core::end(failure why) {
     if (!ended_ || (channel_ && channel_->reason() && !has_close_reason))
         ended_ = std::move(why);
     again_.cancel();
-    stall_timer_.cancel();
+    if (stall_)
+        stall_->timer.cancel();
     leave_keeper();
     serve_waiters();
     aim_waiters_.complete_all(ended_);

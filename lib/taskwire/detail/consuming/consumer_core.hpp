@@ -58,7 +58,6 @@ class consumer_core : public std::enable_shared_from_this<consumer_core> {
         : queue_(queue.shared_from_this()),
           what_(std::move(what)),
           again_(queue.get_strand()),
-          stall_timer_(queue.get_strand()),
           life_(rules()) {}
 
     const strand& get_strand() const { return queue_->get_strand(); }
@@ -231,6 +230,13 @@ class consumer_core : public std::enable_shared_from_this<consumer_core> {
         std::size_t unacknowledged_count = 0;
         friend bool operator==(const progress&, const progress&) = default;
     };
+    struct stall_watch {
+        asio::steady_timer timer;
+        progress last_progress{};
+        time_point stalled_at = never; ///< unless `last_progress` changes before
+        bool is_timer_armed = false;
+        bool has_warned = false;
+    };
 
     // consumer_buffer.cpp
     void drop_stale_deliveries();
@@ -292,7 +298,6 @@ class consumer_core : public std::enable_shared_from_this<consumer_core> {
     consumer_request what_;
     keeper keeper_; ///< set: a client keeps it
     asio::steady_timer again_;
-    asio::steady_timer stall_timer_;
     proto::subscription life_;
     std::shared_ptr<channel_core> channel_; ///< nullptr before the first one
     unsigned tags_asked_for_ = 0;           ///< on this channel
@@ -308,15 +313,12 @@ class consumer_core : public std::enable_shared_from_this<consumer_core> {
     bool is_renewal_due_ = false;
     bool was_paused_ = false;        ///< by our own basic.cancel, since the last basic.consume
     bool may_lack_bindings_ = false; ///< it heals its queue, which it has left unwatched
-    bool is_stall_timer_armed_ = false;
-    bool has_warned_of_stall_ = false;
-    bool holds_input_up_ = false; ///< of its connection, until enough was taken
-    bool is_holding_ = false;     ///< it hands nothing over while a message is being saved
+    bool holds_input_up_ = false;    ///< of its connection, until enough was taken
+    bool is_holding_ = false;        ///< it hands nothing over while a message is being saved
     declared_queue declared_;
     last_tags tags_;
     std::forward_list<delivery_id> skipped_; ///< by settlements with `multiple`; the newest first
-    progress progress_;
-    time_point stalled_at_ = never; ///< unless `progress_` changes before
+    std::unique_ptr<stall_watch> stall_;     ///< null until the program waits with a full prefetch
     proto::stream_position position_;
     proto::ring<delivery> ready_;
     std::size_t ready_bytes_ = 0;

@@ -45,7 +45,7 @@ void consumer_core::warn_of_spent_attempt() {
 
 /// Called whenever the program waits for a delivery, so that many short waits add up.
 void consumer_core::watch_for_stall() {
-    if (!queue_->records().on_log || has_warned_of_stall_ || ended_ || is_run() ||
+    if (!queue_->records().on_log || (stall_ && stall_->has_warned) || ended_ || is_run() ||
         prefetch_sent_ == 0 || !life_.is(state::consuming))
         return;
     const auto& machine = channel_->owner().machine();
@@ -53,21 +53,23 @@ void consumer_core::watch_for_stall() {
     const progress present{{channel, tags_.received}, machine.unacknowledged_count(channel)};
     if (present.unacknowledged_count < prefetch_sent_)
         return;
-    if (std::exchange(progress_, present) != present)
-        stalled_at_ = now() + stall_time;
+    if (!stall_)
+        stall_ = std::make_unique<stall_watch>(stall_watch{asio::steady_timer{get_strand()}});
+    if (std::exchange(stall_->last_progress, present) != present)
+        stall_->stalled_at = now() + stall_time;
 
-    if (now() >= stalled_at_) {
-        has_warned_of_stall_ = machine.used_prefetch(channel) >= prefetch_sent_;
-        if (has_warned_of_stall_)
+    if (now() >= stall_->stalled_at) {
+        stall_->has_warned = machine.used_prefetch(channel) >= prefetch_sent_;
+        if (stall_->has_warned)
             log(*queue_, log_level::warning,
                 "no delivery for " + std::to_string(stall_time.count()) +
                     " s, because unsettled deliveries use up the prefetch of " +
                     std::to_string(prefetch_sent_) + "; call ack, nack or reject for each delivery",
                 "queue " + queue_name());
-    } else if (!std::exchange(is_stall_timer_armed_, true)) {
-        stall_timer_.expires_at(stalled_at_);
-        stall_timer_.async_wait([self = shared_from_this()](std::error_code stopped) {
-            self->is_stall_timer_armed_ = false;
+    } else if (!std::exchange(stall_->is_timer_armed, true)) {
+        stall_->timer.expires_at(stall_->stalled_at);
+        stall_->timer.async_wait([self = shared_from_this()](std::error_code stopped) {
+            self->stall_->is_timer_armed = false;
             if (!stopped && !self->waiters_.empty())
                 self->watch_for_stall();
         });

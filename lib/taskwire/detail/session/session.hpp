@@ -50,8 +50,9 @@ class session final : public connection_core, public std::enable_shared_from_thi
     }
     /// Like `send`, for a consumer: see `merge_acks` and `ack_delay` in the options.
     template <proto::sendable Method>
-    [[nodiscard]] std::error_code settle(proto::channel_id where, const Method& method,
-                                         [[maybe_unused]] std::chrono::milliseconds ack_delay) {
+    [[nodiscard]] TASKWIRE_INLINE std::error_code
+    settle(proto::channel_id where, const Method& method,
+           [[maybe_unused]] std::chrono::milliseconds ack_delay) {
         if constexpr (std::same_as<Method, spec::basic::ack>) {
             if (options_.merge_acks && !method.multiple) {
                 const auto fault =
@@ -227,7 +228,7 @@ class session final : public connection_core, public std::enable_shared_from_thi
     void write_rest();
     void on_written(std::error_code fault, std::size_t size);
     void turn();
-    void after_command() {
+    TASKWIRE_INLINE void after_command() {
         ask_for_turn();
         write_early(now() - moved_at_);
     }
