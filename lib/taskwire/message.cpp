@@ -54,13 +54,17 @@ delivery::delivery(proto::channel_id channel, const spec::basic::get_ok& method,
 
 delivery::delivery(proto::channel_id channel, const spec::basic::deliver& method,
                    const proto::content& message, const detail::body_pool& pool)
-    : redelivered_(method.redelivered), delivery_tag_(method.delivery_tag), channel_(channel) {
+    : delivery_fields{.redelivered_ = method.redelivered,
+                      .delivery_tag_ = method.delivery_tag,
+                      .channel_ = channel} {
     keep(method.consumer_tag, method.exchange, method.routing_key, message, pool);
 }
 
 delivery::delivery(proto::channel_id channel, const spec::basic::get_ok& method,
                    const proto::content& message, const detail::body_pool& pool)
-    : redelivered_(method.redelivered), delivery_tag_(method.delivery_tag), channel_(channel) {
+    : delivery_fields{.redelivered_ = method.redelivered,
+                      .delivery_tag_ = method.delivery_tag,
+                      .channel_ = channel} {
     keep({}, method.exchange, method.routing_key, message, pool);
 }
 

@@ -38,13 +38,32 @@ struct delivery_id {
     friend constexpr bool operator==(delivery_id, delivery_id) = default;
 };
 
+namespace detail::no_adl {
+/// The members of a delivery that own nothing. As a base class, a move copies them in one block.
+/// Its own namespace keeps the functions of `detail` out of argument-dependent lookup.
+struct delivery_fields {
+    const char* address_ = nullptr; ///< of `bytes_`; a move leaves it, and the next, in place
+    const char* body_address_ = nullptr;
+    std::size_t body_size_ = 0;
+    std::uint32_t property_list_size_ = 0;
+    std::uint8_t consumer_tag_size_ = 0;
+    std::uint8_t exchange_size_ = 0;
+    std::uint8_t routing_key_size_ = 0;
+    bool redelivered_ = false;
+    std::uint64_t delivery_tag_ = 0;
+    proto::channel_id channel_{};
+    time_point received_at_{}; ///< by its consumer
+    errc headers_fault_{};
+};
+} // namespace detail::no_adl
+
 /// A message from a consumer or from basic.get. It owns its bytes, in one block, or in two when the
 /// body is large.
 ///
 /// *Lifetimes*: its views live as long as it does, also when it is moved. A moved-from delivery
 /// still shows the same bytes for as long as their new owner lives, so one call can take both its
 /// `body()` and the delivery itself.
-class TASKWIRE_OWNER delivery {
+class TASKWIRE_OWNER delivery : private detail::no_adl::delivery_fields {
   public:
     delivery() = default;
     /// The properties are those of `message.property_list`, or `message.properties` if that list is
@@ -124,18 +143,6 @@ class TASKWIRE_OWNER delivery {
 
     std::unique_ptr<char[]> bytes_;     ///< consumer tag, exchange, routing key, properties, body
     detail::pooled_body::pointer body_; ///< the body, unless it is in `bytes_`
-    const char* address_ = nullptr;     ///< of `bytes_`; a move leaves it, and the next, in place
-    const char* body_address_ = nullptr;
-    std::size_t body_size_ = 0;
-    std::uint32_t property_list_size_ = 0;
-    std::uint8_t consumer_tag_size_ = 0;
-    std::uint8_t exchange_size_ = 0;
-    std::uint8_t routing_key_size_ = 0;
-    bool redelivered_ = false;
-    std::uint64_t delivery_tag_ = 0;
-    proto::channel_id channel_;
-    time_point received_at_{}; ///< by its consumer
-    errc headers_fault_{};
 };
 
 inline time_point detail::arrival_of(const delivery& message) {
