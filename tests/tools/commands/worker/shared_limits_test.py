@@ -118,7 +118,7 @@ class SharedLimits(AdminCase):
         self.tasks(1)
         gate, proxy = self.gate(), self.use_proxy()
         proxy.refuses = lambda method_id, frame: method_id == START_OK and b"(permits)" in frame
-        worker = self.start_gated(gate)
+        worker = self.start_gated(gate, "--on-lost", "keep")  # else the task ends, and frees the permit
         gate.await_begun()
         proxy.refuses = lambda method_id, frame: method_id == START_OK and b"(permits)" not in frame
         proxy.reset_connections()
