@@ -69,6 +69,7 @@ set(client_sources
     taskwire/detail/recovery/restoration_topology.cpp
     taskwire/detail/session/channel_core.cpp
     taskwire/detail/session/connection_core.cpp
+    taskwire/detail/session/outgoing.cpp
     taskwire/detail/session/session.cpp
     taskwire/detail/session/session_connecting.cpp
     taskwire/detail/session/session_credentials.cpp

@@ -26,12 +26,20 @@ publish_and_wait(const std::shared_ptr<State>& state, const spec::basic::publish
     blocking_call call{state, within};
     auto& core = state->core();
     publish_outcome outcome;
-    const bool in_time = call.await(
-        core,
-        [&](operation_id operation, auto done) {
-            core.publish(method, properties, detail::offered_body{body}, operation, done);
-        },
-        [&](publish_outcome&& ended) { outcome = std::move(ended); });
+    const proto::shared_body borrowed{body, nullptr};
+    operation_id started = 0;
+    const auto start = [&](operation_id operation, auto done) {
+        started = operation;
+        core.publish(method, properties, detail::offered_body{borrowed}, operation, done);
+    };
+    bool in_time = false;
+    try {
+        in_time =
+            call.await(core, start, [&](publish_outcome&& ended) { outcome = std::move(ended); });
+    } catch (...) { // the publisher must not refer to the body any longer
+        core.cancel(started);
+        throw;
+    }
     if (in_time || outcome.what() == publish_outcome::kind::returned)
         return outcome;
     const bool was_sent = outcome.what() != publish_outcome::kind::refused;
@@ -110,6 +118,12 @@ batch::batch(publisher through) : through_(std::move(through)), tally_(std::make
 std::uint64_t batch::publish(const spec::basic::publish& method,
                              const spec::basic::properties& properties, body_view body,
                              timeout within) const {
+    return publish_offered(method, properties, detail::offered_body{body}, within);
+}
+
+std::uint64_t batch::publish_offered(const spec::basic::publish& method,
+                                     const spec::basic::properties& properties,
+                                     const detail::offered_body& body, timeout within) const {
     const auto add = [&](const spec::basic::properties& sent, const auto& wrap_callback) {
         blocking_call call{through_.state_, within};
         auto& through = *through_.state_;
@@ -122,7 +136,7 @@ std::uint64_t batch::publish(const spec::basic::publish& method,
         }
         const auto index = counts->published++;
         try {
-            core.publish(method, sent, detail::offered_body{body}, 0,
+            core.publish(method, sent, body, 0,
                          wrap_callback([to = std::move(counts), index](publish_outcome&& outcome) {
                              to->note(index, std::move(outcome));
                          }));
@@ -138,7 +152,7 @@ std::uint64_t batch::publish(const spec::basic::publish& method,
     if (!client.on_publish)
         return add(properties, std::identity{});
     return observe_and_publish(
-        client, {method, properties, body},
+        client, {method, properties, body.bytes()},
         [&](const spec::basic::properties& sent, publish_observation& observation) {
             return add(sent, [&]<class Callback>(Callback callback) {
                 return detail::observed_callback<Callback>{std::move(callback),

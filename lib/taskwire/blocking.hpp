@@ -65,7 +65,8 @@ class publisher {
     explicit operator bool() const { return state_ != nullptr; }
 
     /// Publishes a message and waits for its outcome. At the end of the time that is `unknown` if
-    /// the message was sent, else `refused`.
+    /// the message was sent, else `refused`. It keeps no copy of a body of 16 KiB or more, so that
+    /// must not change during the call.
     [[nodiscard]] publish_outcome publish(const spec::basic::publish& method,
                                           const spec::basic::properties& properties, body_view body,
                                           timeout within = {}) const;
@@ -102,6 +103,14 @@ class batch {
     std::uint64_t publish(const spec::basic::publish& method,
                           const spec::basic::properties& properties, body_view body,
                           timeout within = {}) const;
+    /// The same for a `std::string&&`, which is not copied if it has 16 KiB or more.
+    template <std::same_as<std::string> Text>
+    std::uint64_t publish(const spec::basic::publish& method,
+                          const spec::basic::properties& properties, Text&& body,
+                          timeout within = {}) const {
+        return publish_offered(method, properties, detail::offered_body{std::forward<Text>(body)},
+                               within);
+    }
     /// Removes and returns what is known to be unconfirmed, by index, without waiting.
     [[nodiscard]] std::vector<unconfirmed> take_unconfirmed() const;
     /// Waits until every message has its outcome, then does `take_unconfirmed`. The batch can be
@@ -110,6 +119,10 @@ class batch {
 
   private:
     struct tally;
+
+    std::uint64_t publish_offered(const spec::basic::publish& method,
+                                  const spec::basic::properties& properties,
+                                  const detail::offered_body& body, timeout within) const;
 
     publisher through_;
     std::shared_ptr<tally> tally_;

@@ -130,9 +130,10 @@ void loop_client::server_properties(callback<const failure&, table> on_propertie
     self.thread->post([&self, done] { self.core.client().server_properties(done); });
 }
 
-void loop_client::publish(const spec::basic::publish& method,
-                          const spec::basic::properties& properties, body_view body,
-                          callback<publish_outcome> on_outcome) {
+void loop_client::publish_offered(const spec::basic::publish& method,
+                                  const spec::basic::properties& properties,
+                                  const detail::offered_body& body,
+                                  callback<publish_outcome> on_outcome) {
     usable_state().publish(detail::loop_core::default_publisher, method, properties, body,
                            std::move(on_outcome));
 }
@@ -159,9 +160,10 @@ loop_client::publisher loop_client::open_publisher(const publisher_options& opti
     return opened;
 }
 
-void loop_client::publisher::publish(const spec::basic::publish& method,
-                                     const spec::basic::properties& properties, body_view body,
-                                     callback<publish_outcome> on_outcome) const {
+void loop_client::publisher::publish_offered(const spec::basic::publish& method,
+                                             const spec::basic::properties& properties,
+                                             const detail::offered_body& body,
+                                             callback<publish_outcome> on_outcome) const {
     const auto client = link_ ? link_->owner.lock() : nullptr;
     if (!link_ || (client && client->origin.is_inherited()))
         detail::throw_unusable_handle(!link_);

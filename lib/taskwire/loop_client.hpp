@@ -1,6 +1,7 @@
 #pragma once
 
 #include <chrono>
+#include <concepts>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
@@ -103,11 +104,25 @@ class loop_client {
         publisher() = default;
         /// Like `loop_client::publish`. Throws if the handle is empty or the client is destroyed.
         void publish(const spec::basic::publish& method, const spec::basic::properties& properties,
-                     body_view body, callback<publish_outcome> on_outcome = {}) const;
+                     body_view body, callback<publish_outcome> on_outcome = {}) const {
+            publish_offered(method, properties, detail::offered_body{body}, std::move(on_outcome));
+        }
+        /// The same for a `std::string&&`, which is not copied if it has 16 KiB or more.
+        template <std::same_as<std::string> Text>
+        void publish(const spec::basic::publish& method, const spec::basic::properties& properties,
+                     Text&& body, callback<publish_outcome> on_outcome = {}) const {
+            publish_offered(method, properties, detail::offered_body{std::forward<Text>(body)},
+                            std::move(on_outcome));
+        }
 
       private:
         friend loop_client;
         struct link;
+
+        void publish_offered(const spec::basic::publish& method,
+                             const spec::basic::properties& properties,
+                             const detail::offered_body& body,
+                             callback<publish_outcome> on_outcome) const;
 
         std::shared_ptr<const link> link_;
     };
@@ -175,7 +190,16 @@ class loop_client {
     /// Publishes a message with a confirm. Without a callback, an outcome other than `confirmed`
     /// goes to `on_error`.
     void publish(const spec::basic::publish& method, const spec::basic::properties& properties,
-                 body_view body, callback<publish_outcome> on_outcome = {});
+                 body_view body, callback<publish_outcome> on_outcome = {}) {
+        publish_offered(method, properties, detail::offered_body{body}, std::move(on_outcome));
+    }
+    /// The same for a `std::string&&`, which is not copied if it has 16 KiB or more.
+    template <std::same_as<std::string> Text>
+    void publish(const spec::basic::publish& method, const spec::basic::properties& properties,
+                 Text&& body, callback<publish_outcome> on_outcome = {}) {
+        publish_offered(method, properties, detail::offered_body{std::forward<Text>(body)},
+                        std::move(on_outcome));
+    }
     /// Returns a further publisher. Its first message opens its channel.
     [[nodiscard]] publisher open_publisher(const publisher_options& options = {});
     /// The number of messages, of all publishers, whose outcome `dispatch` has not reported yet.
@@ -239,6 +263,9 @@ class loop_client {
     struct state;
 
     state& usable_state() const;
+    void publish_offered(const spec::basic::publish& method,
+                         const spec::basic::properties& properties,
+                         const detail::offered_body& body, callback<publish_outcome> on_outcome);
     void send(proto::encoded_method method,
               callback<const failure&, detail::loop_reply&&> on_reply);
 

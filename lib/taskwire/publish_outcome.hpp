@@ -78,8 +78,9 @@ class publish_outcome {
             notice->mark_read();
     }
 
-    void keep(std::unique_ptr<detail::outgoing> message) {
+    void keep(std::unique_ptr<detail::outgoing> message, const detail::body_pool& pool) {
         assert(details_);
+        message->own_body(pool);
         details_->message = std::move(message);
     }
     /// Null if there is none. Copies of an outcome share the message.

@@ -35,9 +35,9 @@ class publisher : public detail::settling<publisher> {
     static auto open(const connection& on, const publisher_options& options, Token&& token);
 
     /// Completes with (publish_outcome). The arguments need to live only for the call. A body of 16
-    /// KiB or more given as `std::string&&` is not copied. Of a view of 64 KiB or more, the part
-    /// that the socket takes at once is not copied either: on the strand, with a callback, below
-    /// the window, without TLS and without `publish_again`.
+    /// KiB or more is copied once, or not at all if it is given as `std::string&&`. Of a view of 64
+    /// KiB or more, the part that the socket takes at once is not copied either: on the strand,
+    /// with a callback, below the window, without TLS and without `publish_again`.
     template <class Body = std::string_view>
     asio::awaitable<publish_outcome> publish(const spec::basic::publish& method,
                                              const spec::basic::properties& properties,

@@ -129,6 +129,18 @@ TEST_CASE("what is queued during a write leaves with the next one") {
     CHECK(queue.front().empty());
 }
 
+TEST_CASE("a shared body is not copied, and is kept until it was written") {
+    output_queue queue;
+    const auto body = std::make_shared<const std::string>(20'000, 'b');
+    queue.splice(queue.share({*body, body}));
+    REQUIRE(queue.front().size() == 1);
+    CHECK((queue.front()[0].data() == body->data()));
+    queue.sent(19'999);
+    CHECK(body.use_count() == 2);
+    queue.sent(1);
+    CHECK(body.use_count() == 1);
+}
+
 TEST_CASE("adopted bodies stand between the bytes around them and are not copied") {
     output_queue queue;
     put(queue, "head");

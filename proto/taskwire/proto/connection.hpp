@@ -124,9 +124,9 @@ class connection {
     /// A large body is not copied but kept until it was written.
     [[nodiscard]] publish_result publish(channel_id where, const message_head& head,
                                          std::string&& body);
-    /// The same for a block, which then goes to the pool.
+    /// The same for a body that the caller keeps too.
     [[nodiscard]] publish_result publish(channel_id where, const message_head& head,
-                                         byte_buffer&& body);
+                                         const shared_body& body);
     template <class Body>
     [[nodiscard]] publish_result publish(channel_id where, const spec::basic::publish& method,
                                          const spec::basic::properties& properties, Body&& body) {

@@ -91,7 +91,7 @@ failure rpc_core::send(call_id id, pending& which) {
     properties.reply_to = direct_reply_to;
     if (options_.requests_expire && !properties.expiration && left <= expiration_max)
         properties.expiration = expiration;
-    return channel_->publish({method, properties}, request.last_body());
+    return channel_->publish({method, properties}, request.offer_body());
 }
 
 rpc_core::call_map::iterator rpc_core::find_sent(const spec::basic::properties& answer) {

@@ -96,17 +96,15 @@ struct loop_client::state {
     }
 
     void publish(std::uint64_t number, const spec::basic::publish& method,
-                 const spec::basic::properties& properties, body_view body,
+                 const spec::basic::properties& properties, const detail::offered_body& body,
                  callback<publish_outcome> on_outcome) {
         const auto& client = core.client().queue().records();
         if (!on_outcome)
             on_outcome = outcome_reporter(method);
         if (!client.on_publish)
-            return post_message(number,
-                                {method, properties, detail::offered_body{body}, client.bodies},
+            return post_message(number, {method, properties, body, client.bodies},
                                 std::move(on_outcome));
-        auto outbound =
-            detail::observe_and_encode(client, method, properties, detail::offered_body{body});
+        auto outbound = detail::observe_and_encode(client, method, properties, body);
         post_message(number, std::move(outbound.message),
                      detail::observed_callback<callback<publish_outcome>>{
                          std::move(on_outcome), std::move(outbound.observation)});

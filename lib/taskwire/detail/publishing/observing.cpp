@@ -50,7 +50,7 @@ observed_outgoing observe_again(const records& client, outgoing message) {
     observed_publish observed{method, properties, message.body()};
     auto observation = begin_publish(client, observed);
     if (observed.is_changed())
-        message = outgoing{method, observed.properties(), message.last_body(), client.bodies};
+        message = outgoing{method, observed.properties(), message.offer_body(), client.bodies};
     return {std::move(message), std::move(observation)};
 }
 

@@ -120,47 +120,55 @@ void publisher_core::report_sent(std::uint64_t sequence) {
 void publisher_core::publish(const spec::basic::publish& method,
                              const spec::basic::properties& properties, const offered_body& body,
                              operation_id operation, outcome_callback&& done) {
+    const published_properties published{method, properties};
+    const proto::message_head head{method, published.get()};
     if (sends_once() && admits(body.size()))
-        send_once({method, published_properties{method, properties}.get()}, method.immediate, body,
-                  operation, std::move(done));
-    else
-        publish({method, properties, body, queue_->records().bodies}, operation, std::move(done));
+        return send_once(head, method.immediate, body, operation, std::move(done));
+    auto kept = spares_.take();
+    kept->assign(method, published.get(), body, queue_->records().bodies);
+    keep_and_send(std::move(kept), head, operation, std::move(done));
 }
 
 void publisher_core::publish(outgoing message, operation_id operation, outcome_callback done) {
-    if (message.fault() != errc{}) {
-        const std::error_code fault = message.fault();
+    if (message.fault() == errc{} && sends_once() && admits(message.body().size()))
+        return send_once(message.head(), message.is_immediate(), message.offer_body(), operation,
+                         std::move(done));
+    auto kept = spares_.take();
+    *kept = std::move(message);
+    const auto head = kept->head();
+    keep_and_send(std::move(kept), head, operation, std::move(done));
+}
+
+/// `head` is that of the message. In the form of structs, it need not be decoded.
+void publisher_core::keep_and_send(std::unique_ptr<outgoing> message,
+                                   const proto::message_head& head, operation_id operation,
+                                   outcome_callback&& done) {
+    if (message->fault() != errc{}) {
+        const std::error_code fault = message->fault();
         return refuse(done, publish_outcome{kind::refused, fault,
-                                            fault.message() + ": " + message.fault_text()});
+                                            fault.message() + ": " + message->fault_text()});
     }
     if (ended_)
         return refuse(done, publish_outcome{kind::refused, ended_.code, describe(ended_)});
-    const auto size = message.body().size();
+    const auto size = message->body().size();
     const bool leaves_at_once = admits(size);
-    if (leaves_at_once && sends_once())
-        return send_once(message.head(), message.is_immediate(), message.last_body(), operation,
-                         std::move(done));
     if (!leaves_at_once && !window_.may_wait(size))
         return refuse(done, refused(errc::window_full));
-    const bool is_immediate = message.is_immediate();
-    auto kept = std::make_unique<outgoing>(std::move(message));
-    const auto which = window_.add({size, is_immediate}, coarse_now());
+    const auto which = window_.add({size, message->is_immediate()}, coarse_now());
     auto& added = enter(which, operation);
-    added.message = std::move(kept);
+    added.message = std::move(message);
     added.done = std::move(done);
     if (leaves_at_once)
-        send(which);
+        send(which, head);
     arm_timer();
 }
 
 /// Sends the first waiting message, and keeps it if it may have to be sent again.
-void publisher_core::send(proto::ticket which) {
-    auto& message = *entries_[which].message;
-    auto& owner = channel_->owner();
+void publisher_core::send(proto::ticket which, const proto::message_head& head) {
     proto::publish_result sent;
     try {
-        sent = owner.publish(channel_->id(), message.head(),
-                             sends_once() ? message.last_body() : offered_body{message.body()});
+        sent =
+            channel_->owner().publish(channel_->id(), head, entries_[which].message->offer_body());
         if (!sent.error)
             window_.sent(which, sent.sequence);
     } catch (...) { // reported to the caller, or to the thread of the strand
@@ -174,14 +182,14 @@ void publisher_core::send(proto::ticket which) {
         return complete(which, refused(sent.error));
     }
     if (sends_once())
-        entries_[which].message = nullptr;
+        spares_.give_back(std::move(entries_[which].message));
     if (watch_)
         report_sent(sent.sequence);
 }
 
 void publisher_core::send_waiting() {
     for (auto next = window_.next_to_send(); next && is_writable(); next = window_.next_to_send())
-        send(*next);
+        send(*next, entries_[*next].message->head());
     if (window_.is_probing())
         arm_timer();
     wake();
@@ -297,9 +305,10 @@ TASKWIRE_INLINE void publisher_core::complete(proto::ticket which, publish_outco
         outcome.may_be_duplicated_ = true;
         ++queue_->records().counted.repeated;
     }
-    if (ended.message && !outcome.confirmed())
-        outcome.keep(std::move(ended.message));
-    ended.message = nullptr;
+    if (ended.message && outcome.confirmed())
+        spares_.give_back(std::move(ended.message));
+    else if (ended.message)
+        outcome.keep(std::move(ended.message), queue_->records().bodies);
     ended.returned = nullptr;
     const bool is_answer = proto::is_answer(outcome.status());
     if (!outcome.confirmed()) [[unlikely]]
@@ -406,6 +415,7 @@ void publisher_core::arm_timer() {
 }
 
 void publisher_core::expire() {
+    spares_.clear();
     window_.on_deadline(std::chrono::steady_clock::now());
     if (channel_ && channel_->owner().machine().blocked())
         tell_outcomes(errc::request_timed_out, "no confirm in time, during a resource alarm",

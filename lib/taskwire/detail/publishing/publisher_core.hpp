@@ -12,6 +12,7 @@
 #include <taskwire/detail/async/completions.hpp>
 #include <taskwire/detail/async/waiters.hpp>
 #include <taskwire/detail/publishing/flush_timer.hpp>
+#include <taskwire/detail/publishing/spare_messages.hpp>
 #include <taskwire/detail/session/connection_core.hpp>
 #include <taskwire/detail/session/outgoing.hpp>
 #include <taskwire/proto/growing_pause.hpp>
@@ -41,6 +42,7 @@ class publisher_core : public std::enable_shared_from_this<publisher_core> {
           timer_(queue.get_strand()),
           again_(queue.get_strand()),
           window_(options),
+          spares_(options.unconfirmed_count_max),
           flush_(queue, [this] { drop_messages(); }) {}
 
     const strand& get_strand() const { return queue_->get_strand(); }
@@ -119,7 +121,9 @@ class publisher_core : public std::enable_shared_from_this<publisher_core> {
     void send_once(const proto::message_head& head, bool is_immediate, const offered_body& body,
                    operation_id operation, outcome_callback&& done);
     entry& enter(proto::ticket which, operation_id operation);
-    void send(proto::ticket which);
+    void keep_and_send(std::unique_ptr<outgoing> message, const proto::message_head& head,
+                       operation_id operation, outcome_callback&& done);
+    void send(proto::ticket which, const proto::message_head& head);
     void report_sent(std::uint64_t sequence);
     void send_waiting();
     void tell_outcomes(std::error_code code = {}, std::string_view if_sent = {},
@@ -159,6 +163,7 @@ class publisher_core : public std::enable_shared_from_this<publisher_core> {
 
     proto::publish_window window_;
     std::vector<entry> entries_; ///< by ticket
+    spare_messages spares_;      ///< freed whenever `timer_` expires
     std::unordered_map<operation_id, proto::ticket> cancellable_;
     waiters<> ready_waiters_;
     waiters<> drain_waiters_;

@@ -67,7 +67,7 @@ failure channel_core::publish(const proto::message_head& head, const offered_bod
 failure channel_core::publish(outgoing message) {
     if (!reason_ && message.fault() != errc{})
         return {message.fault()};
-    return publish(message.head(), message.last_body());
+    return publish(message.head(), message.offer_body());
 }
 
 template <class Method>

@@ -7,6 +7,7 @@
 
 #include <taskwire/detail/session/channel_core.hpp>
 #include <taskwire/detail/session/epoch_range.hpp>
+#include <taskwire/detail/session/moved_body.hpp>
 
 namespace taskwire::detail {
 namespace {
@@ -291,10 +292,10 @@ proto::publish_result session::publish_large(proto::channel_id where,
                                              const offered_body& body) {
     std::optional<proto::lent_body> lent; // until the socket has taken what it takes at once
     proto::publish_result result;
-    if (auto* const text = body.given_string())
+    if (auto* const text = string_to_keep(body))
         result = machine_.publish(where, head, std::move(*text));
-    else if (auto* const block = body.given_block())
-        result = machine_.publish(where, head, std::move(*block));
+    else if (const auto* const shared = body.shared(); shared != nullptr && shared->owner)
+        result = machine_.publish(where, head, *shared);
     else
         result = machine_.publish(where, head, lent.emplace(machine_, body.bytes()));
     counted().published += result.error ? 0U : 1U;

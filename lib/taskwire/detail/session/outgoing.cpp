@@ -1,0 +1,64 @@
+#include <taskwire/detail/session/outgoing.hpp>
+
+#include <algorithm>
+
+#include <taskwire/detail/session/moved_body.hpp>
+#include <taskwire/proto/encoded_method.hpp>
+
+namespace taskwire::detail {
+namespace {
+
+proto::shared_body share_text(std::string text) {
+    auto owner = std::make_shared<const std::string>(std::move(text));
+    return {*owner, std::move(owner)};
+}
+
+proto::shared_body share_copy(std::string_view bytes, const body_pool& pool) {
+    auto owner = pool.copy(bytes);
+    return {owner->block.view(), std::move(owner)};
+}
+
+proto::shared_body keep_large(const offered_body& body, const body_pool& pool) {
+    if (const auto* const shared = body.shared())
+        return *shared;
+    if (auto* const text = string_to_keep(body))
+        return share_text(std::move(*text));
+    return share_copy(body.bytes(), pool);
+}
+
+} // namespace
+
+void outgoing::assign(const spec::basic::publish& method, const spec::basic::properties& properties,
+                      const offered_body& body, const body_pool& pool) {
+    const auto arguments = wire::measure(method);
+    const auto list = wire::measure(properties);
+    if (const auto& faulty = arguments.fault != errc{} ? arguments : list; faulty.fault != errc{})
+        return assign_fault(faulty.fault, proto::fault_text(spec::basic::publish::name, faulty));
+    fault_ = {};
+    is_mandatory_ = method.mandatory;
+    is_immediate_ = method.immediate;
+    method_size_ = static_cast<std::uint16_t>(arguments.size);
+    list_size_ = 2 + list.size;
+    const auto copied = body.is_large() ? std::string_view{} : body.bytes();
+    const auto size = method_size_ + list_size_ + copied.size();
+    if (!proto::block_pool::suits(block_, size)) {
+        block_ = {};
+        block_.reserve(size);
+    }
+    char* const head_end = wire::encode_properties(wire::encode(block_.data(), method), properties);
+    std::copy(copied.begin(), copied.end(), head_end); // GCC 12 makes a loop of ranges::copy
+    body_ = body.is_large() ? keep_large(body, pool)
+                            : proto::shared_body{{head_end, copied.size()}, nullptr};
+}
+
+void outgoing::assign_fault(errc fault, std::string text) {
+    body_ = share_text(std::move(text));
+    fault_ = fault;
+}
+
+void outgoing::own_body(const body_pool& pool) {
+    if (!body_.owner && proto::output_queue::is_large(body_.bytes.size()))
+        body_ = share_copy(body_.bytes, pool);
+}
+
+} // namespace taskwire::detail
