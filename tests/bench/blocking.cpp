@@ -28,9 +28,9 @@ void publish(const blocking::client& client, const workload& what, auto& line) {
     const auto window = what.window_of_channel();
     const auto publisher = client.open_publisher({.unconfirmed_count_max = window,
                                                   .unconfirmed_bytes_max = what.window_bytes(),
-                                                  .on_loss = taskwire::on_loss::report});
+                                                  .on_loss = on_loss_of(what)});
     const blocking::batch batch{publisher};
-    const taskwire::spec::basic::publish method{.routing_key = "q", .mandatory = false};
+    const auto method = method_of(what);
     const taskwire::spec::basic::properties persistent{.delivery_mode = std::uint8_t{2}};
     const std::string body(what.body, 'x');
     line.arrive_and_wait();

@@ -28,6 +28,7 @@
 ///     publish-unconfirmed  without a publisher; see client_channel.cpp
 ///     consume              a callback per delivery, which acknowledges it
 ///     consume-busy         the same after a millisecond of computing
+///     consume-no-ack       the same without acknowledgements
 ///     consume-await        a coroutine per channel: co_await next(), co_await ack()
 ///     consume-pool         consumer::run, with a handler on a pool of four threads
 ///     roundtrip            one message at a time, to itself: a callback, which sends the next one
@@ -65,30 +66,29 @@ void publish_next(const publisher& to, run& all) {
         publish_next(to, all);
     };
     if (all.moves_bodies())
-        to.publish(method, persistent, std::string{all.body()}, std::move(next));
+        to.publish(all.method(), persistent, std::string{all.body()}, std::move(next));
     else
-        to.publish(method, persistent, all.body(), std::move(next));
+        to.publish(all.method(), persistent, all.body(), std::move(next));
 }
 
 awaitable<void> publish_when_ready(const publisher& to, run& all) {
     while (all.take_one()) {
         co_await to.ready();
-        to.publish(method, persistent, all.body(),
+        to.publish(all.method(), persistent, all.body(),
                    [&all](const publish_outcome& outcome) { count_outcome(all, outcome); });
     }
 }
 
 awaitable<void> publish_and_wait(const publisher& to, run& all) {
     while (all.take_one())
-        count_outcome(all, co_await to.publish(method, persistent, all.body()));
+        count_outcome(all, co_await to.publish(all.method(), persistent, all.body()));
 }
 
 awaitable<publisher> open_publisher(const connection& owner, const publisher_options& options) {
     return publisher::open(owner, options);
 }
 
-awaitable<publisher> open_publisher(const client& owner, publisher_options options) {
-    options.on_loss = on_loss::report;
+awaitable<publisher> open_publisher(const client& owner, const publisher_options& options) {
     return owner.open_publisher(options);
 }
 
@@ -96,6 +96,7 @@ template <class Owner>
 awaitable<void> publish(Owner owner, run& all) {
     const auto& what = all.what();
     publisher_options options;
+    options.on_loss = on_loss_of(what);
     options.unconfirmed_count_max = what.window_of_channel();
     options.unconfirmed_bytes_max = options.waiting_bytes_max = what.window_bytes();
     std::vector<publisher> publishers;
@@ -126,7 +127,8 @@ void consume_next(const consumer& from, run& all) {
             give_up(fault.message().c_str());
         if (all.what().mode == "consume-busy")
             measure_compute();
-        from.ack(message, [](settle_result) {});
+        if (all.acknowledges())
+            from.ack(message, [](settle_result) {});
         all.done_one();
         if (!all.ended())
             consume_next(from, all);
@@ -145,6 +147,7 @@ awaitable<void> take_and_ack(const consumer& from, run& all) {
 
 consumer_options consumer_options_of(const workload& task) {
     return {.prefetch_count = static_cast<std::uint16_t>(task.window_of_channel()),
+            .no_ack = task.has_no_ack(),
             .ack_delay = task.ack_delay};
 }
 

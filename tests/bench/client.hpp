@@ -14,7 +14,7 @@
 #include <taskwire/connection.hpp>
 
 #include "measure.h"
-#include "workload.hpp"
+#include "options.hpp"
 
 /// What the workloads of taskwire-bench-client have in common.
 namespace taskwire::bench {
@@ -43,8 +43,10 @@ class run {
 
     const workload& what() const { return what_; }
 
+    const spec::basic::publish& method() const { return method_; }
     std::string_view body() const { return body_; }
     bool moves_bodies() const { return what_.mode == "publish-moved"; }
+    bool acknowledges() const { return acknowledges_; }
 
     void begin() {
         allocated_ = test::allocated();
@@ -63,6 +65,8 @@ class run {
     double made() const { return static_cast<double>(test::allocated().count - allocated_.count); }
 
     const workload& what_;
+    spec::basic::publish method_ = method_of(what_);
+    bool acknowledges_ = !what_.has_no_ack();
     std::size_t left_;
     std::size_t due_;
     std::string body_;
@@ -71,7 +75,6 @@ class run {
     measure since_{};
 };
 
-inline constexpr spec::basic::publish method{.routing_key = "q", .mandatory = false};
 inline constexpr spec::basic::properties persistent{.delivery_mode = std::uint8_t{2}};
 
 [[noreturn]] void give_up(const char* what);

@@ -13,7 +13,7 @@ namespace {
 using asio::awaitable;
 
 void publish_one(const channel& to, const run& all) {
-    to.publish(method, persistent, all.body(), [](std::error_code fault) {
+    to.publish(all.method(), persistent, all.body(), [](std::error_code fault) {
         if (fault)
             give_up(fault.message().c_str());
     });
@@ -121,7 +121,7 @@ asio::awaitable<void> call(connection on, const connect_options& server, run& al
     all.begin();
     for (auto& time : times) {
         const auto sent = measure_clock();
-        co_await calls.call(method, {}, all.body());
+        co_await calls.call(all.method(), {}, all.body());
         time = measure_clock() - sent;
     }
     all.report_roundtrips(times);

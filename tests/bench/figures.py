@@ -28,11 +28,14 @@ Result = dict[str, float]
 Rounds = list[dict[str, Result]]  # the results of each round, by client
 
 PEER, BATCHED_PEER, WORKER = "rabbitmq-c", "batched rabbitmq-c", "worker"
-POOL, BATCHES = "thread pool", "run_batches"
+POOL, BATCHES, NO_ACK = "thread pool", "run_batches", "no_ack"
 APIS = {"Asio": "client", "blocking": "blocking", "loop_client": "loop"}
-PROGRAMS = {PEER: "rabbitmqc", BATCHED_PEER: "rabbitmqc", POOL: "client", BATCHES: "client", **APIS}
-MODES = {BATCHED_PEER: "consume-batched", POOL: "consume-pool", BATCHES: "consume-client-batches"}
-OWN_CLIENTS = [*APIS, BATCHES, POOL, WORKER]
+PROGRAMS = {PEER: "rabbitmqc", BATCHED_PEER: "rabbitmqc", POOL: "client", BATCHES: "client", NO_ACK: "client",
+            **APIS}
+MODES = {(BATCHED_PEER, "consume"): "consume-batched", (POOL, "consume"): "consume-pool",
+         (BATCHES, "consume"): "consume-client-batches", (NO_ACK, "consume"): "consume-no-ack",
+         ("Asio", "publish"): "publish-client"}
+OWN_CLIENTS = [*APIS, BATCHES, POOL, WORKER, NO_ACK]
 POOL_THREADS = 4
 METRICS = {"messages_per_s": "Messages per second",
            "broker_cpu_us_per_message": "The broker's CPU time per message, in µs",
@@ -139,15 +142,17 @@ def baseline_of(client: str) -> str:
 
 def takes_part(client: str, target: SinkTarget | QueueTarget, task: measuring.Task) -> bool:
     consumes_queue = task.consumes and isinstance(target, QueueTarget)
+    is_plain_queue = consumes_queue and not task.ack_delay_ms and not task.ca_file
     has_batches = task.consumes and task.window > 1 and task.body == measuring.Task.body
     return bool({BATCHED_PEER: has_batches,
                  BATCHES: has_batches and consumes_queue and not task.ack_delay_ms,
                  POOL: consumes_queue and task.window >= POOL_THREADS,
-                 WORKER: consumes_queue and not task.ack_delay_ms and not task.ca_file}.get(client, True))
+                 WORKER: is_plain_queue,
+                 NO_ACK: is_plain_queue and task.window == max(COUNTS["quorum"])}.get(client, True))
 
 
 def run_rounds(target: SinkTarget | QueueTarget, task: measuring.Task, options: argparse.Namespace) -> Rounds:
-    tasks = {client: dataclasses.replace(task, mode=MODES.get(client, task.mode))
+    tasks = {client: dataclasses.replace(task, mode=MODES.get((client, task.mode), task.mode))
              for client in (PEER, BATCHED_PEER, *options.clients) if takes_part(client, target, task)}
     runs = {client: (options.build, client, tasks[client]) for client in tasks}
     if options.baseline:

@@ -19,7 +19,7 @@ class loop_benchmark {
         options.connect.on_connected = [this](const taskwire::endpoint&) { start(); };
         const auto fail = [](const taskwire::failure& fault) { throw taskwire::error{fault}; };
         taskwire::publisher_options publishing{.unconfirmed_count_max = task_.window,
-                                               .on_loss = taskwire::on_loss::report};
+                                               .on_loss = on_loss_of(task_)};
         publishing.unconfirmed_bytes_max = publishing.waiting_bytes_max = task_.window * task_.body;
         client_ = std::make_unique<taskwire::loop_client>(
             options, taskwire::loop_options{.on_error = fail, .publisher = publishing});
@@ -46,7 +46,7 @@ class loop_benchmark {
 
     void fill_window() {
         for (; sent_count_ < std::min(task_.count, done_count_ + task_.window); ++sent_count_)
-            client_->publish({.routing_key = "q", .mandatory = false}, {.delivery_mode = 2}, body_,
+            client_->publish(method_of(task_), {.delivery_mode = 2}, body_,
                              [this](const taskwire::publish_outcome& outcome) {
                                  if (!outcome.confirmed())
                                      throw std::runtime_error{to_string(outcome)};

@@ -3,6 +3,7 @@
 #include <exception>
 
 #include <taskwire/client_options.hpp>
+#include <taskwire/publisher_options.hpp>
 
 #include "workload.hpp"
 
@@ -16,6 +17,14 @@ inline client_options options_of(const workload& task) {
             .on_publish = [](observed_publish&) { return [](const publish_outcome&) {}; },
             .on_handler = [](const observed_handler&) { return [](const std::exception_ptr&) {}; }};
     return options;
+}
+
+inline spec::basic::publish method_of(const workload& task) {
+    return {.routing_key = "q", .mandatory = !task.is_plain};
+}
+
+inline on_loss on_loss_of(const workload& task) {
+    return task.is_plain ? on_loss::report : on_loss::automatic;
 }
 
 } // namespace taskwire::bench

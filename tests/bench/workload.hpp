@@ -16,7 +16,8 @@ namespace taskwire::bench {
 ///     PROGRAM MODE PORT COUNT [BODY [WINDOW [CHANNELS [ACK_DELAY_MS [CA_FILE]]]]]
 ///
 /// The window is the number of unconfirmed messages, or the prefetch; channels share it evenly.
-/// With a CA file the client uses TLS. A MODE that ends in "+observer" runs with an empty observer.
+/// With a CA file the client uses TLS. MODE can have two suffixes, in this order. With "+plain",
+/// messages are not mandatory, and no copy is kept. "+observer" adds an empty observer.
 struct workload {
     std::string_view mode;
     std::uint16_t port = 0;
@@ -26,6 +27,7 @@ struct workload {
     std::uint16_t channels = 1;
     std::chrono::milliseconds ack_delay{0};
     std::string ca_file;
+    bool is_plain = false;
     bool has_observer = false;
 
     std::string uri() const {
@@ -33,6 +35,7 @@ struct workload {
         return ca_file.empty() ? "amqp" + address : "amqps" + address + "?cacertfile=" + ca_file;
     }
 
+    bool has_no_ack() const { return mode == "consume-no-ack"; }
     std::size_t window_of_channel() const { return std::max<std::size_t>(window / channels, 1); }
 
     /// The window in bytes of bodies, for clients that have one: their memory follows it. At least
@@ -57,10 +60,13 @@ struct workload {
         };
         workload result;
         result.mode = words[1];
-        constexpr std::string_view observer_suffix = "+observer";
-        result.has_observer = result.mode.ends_with(observer_suffix);
-        if (result.has_observer)
-            result.mode.remove_suffix(observer_suffix.size());
+        const auto take_suffix = [&](std::string_view suffix) {
+            const bool has_suffix = result.mode.ends_with(suffix);
+            result.mode.remove_suffix(has_suffix ? suffix.size() : 0);
+            return has_suffix;
+        };
+        result.has_observer = take_suffix("+observer");
+        result.is_plain = take_suffix("+plain");
         result.port = static_cast<std::uint16_t>(number(2, 0));
         result.count = number(3, 0);
         result.body = number(4, 256);
