@@ -149,16 +149,25 @@ class consumer {
     /// else to stderr. Returns after `client::request_stop`, `cancel` or a `close`, and leaves
     /// closing to the caller, so `on_drain` and `drain_timeout` have no effect.
     ///
+    /// A handler that returns a `std::string` or a `response` answers requests, as with `reply`. It
+    /// is faster, because most direct replies need not wait for a confirm.
+    ///
     /// Several threads may call it at once. The options of the first call apply to all later calls
     /// on this consumer.
     /// *Errors*: throws if the consumer ends for another reason, and if `concurrency` is not 1.
     template <std::invocable<const delivery&> Handler>
     void run(Handler&& handler, const run_options& options = {}) const {
-        static_assert(std::is_void_v<std::invoke_result_t<Handler&, const delivery&>>,
-                      "a blocking handler returns nothing; answer a request with consumer.reply");
-        run_function(
-            [&handler](std::span<const delivery> batch) { std::invoke(handler, batch.front()); },
-            std::nullopt, options);
+        using result = std::invoke_result_t<Handler&, const delivery&>;
+        static_assert(std::is_void_v<result> || std::constructible_from<response, result>,
+                      "a handler returns nothing, a std::string or a taskwire::response");
+        const auto call = [&handler](std::span<const delivery> batch,
+                                     [[maybe_unused]] response& answer) {
+            if constexpr (std::is_void_v<result>)
+                std::invoke(handler, batch.front());
+            else
+                answer = response{std::invoke(handler, batch.front())};
+        };
+        run_function({call, !std::is_void_v<result>, std::nullopt}, options);
     }
     /// Like `run`, but calls `handler(std::span<const delivery>)` for batches, which are retried as
     /// in `taskwire::consumer::run_batches`. A stop hands over one last batch of the deliveries
@@ -169,7 +178,10 @@ class consumer {
         static_assert(
             std::is_void_v<std::invoke_result_t<Handler&, const std::span<const delivery>&>>,
             "a handler of batches returns nothing");
-        run_function(std::ref(handler), batching, options);
+        const auto call = [&handler](const std::span<const delivery>& batch, response&) {
+            std::invoke(handler, batch);
+        };
+        run_function({call, false, batching}, options);
     }
 
     /// Acknowledges a delivery. Acks, nacks and rejects never wait.
@@ -210,10 +222,14 @@ class consumer {
     friend class client;
     struct state;
     class runner;
+    struct erased_handler {
+        std::function<void(const std::span<const delivery>&, response&)> call;
+        bool replies;
+        std::optional<batch_options> batching; ///< empty if it takes single deliveries
+    };
+
     explicit consumer(std::shared_ptr<state> of) : state_(std::move(of)) {}
-    void run_function(const std::function<void(const std::span<const delivery>&)>& handler,
-                      const std::optional<batch_options>& batching,
-                      const run_options& options) const;
+    void run_function(const erased_handler& handler, const run_options& options) const;
 
     std::shared_ptr<state> state_;
 };

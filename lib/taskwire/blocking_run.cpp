@@ -8,19 +8,33 @@
 #include <taskwire/detail/blocking/blocking_states.hpp>
 #include <taskwire/detail/consuming/handler_observer.hpp>
 #include <taskwire/detail/consuming/handler_pool.hpp>
+#include <taskwire/detail/consuming/rpc_reply.hpp>
 #include <taskwire/detail/consuming/run_setup.hpp>
 
 namespace taskwire::blocking {
+namespace {
+
+/// A redelivered request is settled first, because its last reply may have closed the channel.
+void reply_with_error(detail::consumer_core& server, const delivery& request,
+                      std::string_view cause, const std::function<void()>& settle) {
+    if (request.redelivered())
+        settle();
+    if (const auto fault =
+            detail::publish_reply(*server.channel(), request, detail::error_response(cause)))
+        detail::log(server.queue(), log_level::warning, "the error reply cannot be sent",
+                    describe(fault));
+    if (!request.redelivered())
+        settle();
+}
+
+} // namespace
 
 /// One thread in `run`. The threads of a consumer share its `failed_deliveries`, which decides what
 /// becomes of a delivery whose handler has thrown.
 class consumer::runner {
   public:
-    using handler_function = std::function<void(const detail::delivery_span&)>;
-
-    runner(consumer source, const std::optional<batch_options>& batching,
-           const run_options& options)
-        : source_(std::move(source)), batching_(batching) {
+    runner(consumer source, const erased_handler& handler, const run_options& options)
+        : source_(std::move(source)), handler_(handler) {
         const detail::blocking_call call{source_.state_};
         if (options.concurrency != 1)
             throw error{detail::failure_with(make_error_code(std::errc::invalid_argument),
@@ -31,9 +45,11 @@ class consumer::runner {
             shared().failed =
                 std::make_shared<detail::failed_deliveries>(shared().held.core(), options);
         const auto handler_count = static_cast<std::uint16_t>(shared().runner_count + 1);
-        if (batching)
-            if (const auto refusal = detail::set_up_run(core(), handler_count, batching))
+        if (handler.batching)
+            if (const auto refusal = detail::set_up_run(core(), handler_count, handler.batching))
                 throw error{refusal};
+        if (handler.replies)
+            failed().set_error_reply(std::bind_front(reply_with_error, std::ref(core())));
         observer_ = {core().queue().records(), core().queue_name()};
         count_runners(+1);
     }
@@ -46,10 +62,10 @@ class consumer::runner {
         count_runners(-1);
     }
 
-    void run(const handler_function& handler) {
+    void run() {
         for (std::vector<delivery> batch; take_next(batch); batch.clear()) {
             keep_startable(batch);
-            handle(handler, batch);
+            handle(batch);
         }
     }
 
@@ -71,14 +87,14 @@ class consumer::runner {
     void count_runners(int change) const {
         auto& count = shared().runner_count;
         count = static_cast<std::uint16_t>(count + change);
-        failed().set_demand(detail::demand_of(count, batching_));
+        failed().set_demand(detail::demand_of(count, handler_.batching));
         core().set_run_by_threads(count != 0);
     }
 
     /// False after a stop, and when the program has ended the consumer.
     bool take_next(std::vector<delivery>& batch) {
         try {
-            if (batching_)
+            if (handler_.batching)
                 batch = next_batch();
             else if (auto message = source_.next())
                 batch.push_back(std::move(*message));
@@ -132,20 +148,20 @@ class consumer::runner {
         });
     }
 
-    void handle(const handler_function& handler, std::vector<delivery>& batch) {
+    void handle(std::vector<delivery>& batch) {
         while (!batch.empty()) {
-            const auto thrown = call_handler(handler, batch);
+            response answer;
+            const auto thrown = call_handler(batch, answer);
             if (!thrown)
-                return acknowledge(batch);
+                return handler_.replies ? reply(batch.front(), answer) : acknowledge(batch);
             pause_and_keep_retries(batch, settle_failure(batch, detail::handler_failure{thrown}));
         }
     }
 
     /// `pthread_cancel` unwinds with an exception that has no `exception_ptr`, and that must go on.
-    std::exception_ptr call_handler(const handler_function& handler,
-                                    detail::delivery_span batch) const {
+    std::exception_ptr call_handler(detail::delivery_span batch, response& answer) const {
         try {
-            observer_.call(batch, [&] { handler(batch); });
+            observer_.call(batch, [&] { handler_.call(batch, answer); });
             return nullptr;
         } catch (...) {
             if (auto thrown = std::current_exception())
@@ -162,9 +178,39 @@ class consumer::runner {
     void acknowledge(detail::delivery_span batch) {
         has_failed_ = false;
         settling_lock locked{source_};
-        if (!core().options().no_ack && !batching_ && shared().may_delay_settlement())
+        if (!core().options().no_ack && !handler_.batching && shared().may_delay_settlement())
             locked.visit.linger();
         failed().acknowledge(batch);
+    }
+
+    void reply(const delivery& request, const response& answer) {
+        has_failed_ = false;
+        if (reply_without_confirm(request, answer))
+            return;
+        const auto outcome = source_.reply(request, answer.body, detail::properties_of(answer));
+        if (outcome.confirmed() || outcome.code() == errc::name_refused) // nobody awaits a reply
+            return;
+        const settling_lock locked{source_};
+        detail::log_or_print(core().queue(), log_level::warning,
+                             "a reply was not delivered: " + to_string(outcome),
+                             "queue " + core().queue_name());
+    }
+
+    /// A confirm of a direct reply would only show that the broker has not refused it. If it does
+    /// refuse, it closes the channel before the acknowledgement, and the redelivered request gets
+    /// a reply with a confirm. Returns false if nothing was sent.
+    bool reply_without_confirm(const delivery& request, const response& answer) {
+        settling_lock locked{source_};
+        failed().on_success(request, request.redelivered());
+        if (!detail::is_direct_reply_address(request.properties().reply_to.value_or("")) ||
+            request.redelivered() || core().options().no_ack || core().is_stale(request) ||
+            answer.body.size() > detail::safe_reply_size ||
+            detail::publish_reply(*core().channel(), request, answer))
+            return false;
+        if (shared().may_delay_settlement())
+            locked.visit.linger();
+        core().settle(request.channel(), spec::basic::ack{request.delivery_tag()});
+        return true;
     }
 
     /// The call may wait to learn from the broker whether the queue is a stream. A stop does not
@@ -227,16 +273,14 @@ class consumer::runner {
     }
 
     const consumer source_; ///< a copy, because the caller's handle may be destroyed meanwhile
-    const std::optional<batch_options> batching_;
+    const erased_handler& handler_;
     detail::handler_observer observer_;
     bool has_last_batch_ = false;
     bool has_failed_ = false; ///< this thread's last call of the handler has thrown
 };
 
-void consumer::run_function(const runner::handler_function& handler,
-                            const std::optional<batch_options>& batching,
-                            const run_options& options) const {
-    runner{*this, batching, options}.run(handler);
+void consumer::run_function(const erased_handler& handler, const run_options& options) const {
+    runner{*this, handler, options}.run();
 }
 
 } // namespace taskwire::blocking

@@ -184,6 +184,32 @@ TEST_CASE_FIXTURE(with_queue, "a reply that the broker refuses fails only its ow
     CHECK(calling.get().body() == "fine");
 }
 
+TEST_CASE_FIXTURE(with_queue, "run sends what its handler returns, or why that is not possible") {
+    const auto requests = client.open_consumer(queue);
+    const std::string large(100'000, 'x');
+    const auto answer = [&](const delivery& request) {
+        if (request.body() == "throw")
+            throw std::runtime_error{"no such number"};
+        response result{request.body() == "large" ? large : "144"};
+        result.content_type = request.body() == "unsendable" ? large : "text/plain";
+        return result;
+    };
+    auto serving = aside([&] { requests.run(answer, {.on_throw = on_throw::reject}); });
+    const auto rpc = client.open_rpc_client();
+    const auto call = [&](std::string_view body) {
+        return rpc.call({.routing_key = queue}, {}, body);
+    };
+    CHECK(call("large").body() == large);
+    CHECK(says(thrown_by([&] { return call("throw"); }), "no such number"));
+    CHECK(says(thrown_by([&] { return call("unsendable"); }), "the reply cannot be sent"));
+    const auto square = call("12");
+    CHECK(square.body() == "144");
+    CHECK(square.properties().content_type == "text/plain");
+    requests.close();
+    serving.get();
+    CHECK(get().empty);
+}
+
 TEST_CASE_FIXTURE(with_queue, "a message for a missing exchange is refused") {
     const auto outcome = publisher.publish({.exchange = "blocking.absent"}, {}, {});
     CHECK(outcome.status() == kind::refused);

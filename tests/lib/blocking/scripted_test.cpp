@@ -414,6 +414,56 @@ TEST_CASE("a forbidden reply throws, keeps its request, and costs no other reply
     CHECK(other.first.get().confirmed());
 }
 
+TEST_CASE("run waits for the confirm of a reply, unless that is a first direct reply") {
+    played pair;
+    const auto requests = pair.open_consumer();
+    auto serving =
+        aside([&] { requests.run([](const delivery&) { return std::string{"pong"}; }); });
+    const auto request = [&](std::uint64_t tag, std::string_view address, bool is_redelivered) {
+        pair.far.send_message(1, basic::deliver{"c", tag, is_redelivered, "", "q"},
+                              {.reply_to = address}, "");
+    };
+    request(1, "amq.rabbitmq.reply-to.a", false);
+    CHECK(pair.far.expect_message().channel == 1);
+    CHECK(pair.far.expect<basic::ack>()->delivery_tag == 1);
+
+    request(2, "answers", false);
+    played::accept_publisher(pair.far);
+    const auto confirming = pair.far.expect_message().channel;
+    pair.far.send(confirming, basic::ack{1});
+    CHECK(pair.far.expect<basic::ack>()->delivery_tag == 2);
+
+    request(3, "amq.rabbitmq.reply-to.a", true);
+    CHECK(pair.far.expect<basic::ack>()->delivery_tag == 3);
+    CHECK(pair.far.expect_message().channel == confirming);
+    pair.far.send(confirming, basic::ack{2});
+    pair.near->request_stop();
+    serving.get();
+}
+
+TEST_CASE("run warns of a reply that its queue has refused") {
+    std::promise<std::string> warning;
+    client_options options;
+    options.connect.on_log = [&](log_level, std::string_view text, std::string_view) {
+        if (text.starts_with("a reply"))
+            warning.set_value(std::string{text});
+    };
+    played pair{{}, options};
+    const auto requests = pair.open_consumer();
+    auto serving =
+        aside([&] { requests.run([](const delivery&) { return std::string{"pong"}; }); });
+    pair.far.send_message(1, basic::deliver{"c", 1, false, "", "q"}, {.reply_to = "full"}, "");
+    played::accept_publisher(pair.far);
+    for (const std::uint64_t sequence : {1U, 2U}) // the reply, and the error for its caller
+        pair.far.send(pair.far.expect_message().channel, basic::nack{sequence});
+    pair.far.expect<basic::ack>();
+    pair.near->request_stop();
+    serving.get();
+    auto line = warning.get_future();
+    REQUIRE(line.wait_for(20s) == std::future_status::ready);
+    CHECK(line.get().find("nacked") != std::string::npos);
+}
+
 TEST_CASE("a publish that times out no longer refers to its large body") {
     played pair;
     const auto publisher = pair.open_publisher({.unconfirmed_count_max = 1});

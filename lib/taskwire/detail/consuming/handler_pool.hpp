@@ -13,6 +13,7 @@
 #include <taskwire/detail/consuming/consumer_core.hpp>
 #include <taskwire/detail/consuming/failed_deliveries.hpp>
 #include <taskwire/detail/consuming/remote_handler.hpp>
+#include <taskwire/detail/consuming/rpc_reply.hpp>
 
 namespace taskwire::detail {
 
@@ -53,9 +54,6 @@ class handler_pool : public std::enable_shared_from_this<handler_pool> {
         bool is_cancellable = false;       ///< it waits for a handler on the strand, or the broker
         bool has_failed = false;           ///< for its last delivery
     };
-
-    /// No broker is expected to refuse a reply of this size. Units: bytes.
-    static constexpr std::size_t safe_reply_size = std::size_t{64} * 1024;
 
     // handler_pool.cpp: the loops and their end
     consumer_core& consumer() const { return *from_.core(); }

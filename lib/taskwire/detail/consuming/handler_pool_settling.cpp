@@ -1,7 +1,6 @@
 // The part of handler_pool that replies to deliveries and settles them. A bad message must not
 // affect others: it neither blocks the messages behind it nor closes the channel over and over.
 #include <taskwire/detail/consuming/handler_pool.hpp>
-#include <taskwire/detail/consuming/rpc_reply.hpp>
 
 #include <algorithm>
 
@@ -12,30 +11,6 @@
 #include <taskwire/detail/session/session.hpp>
 
 namespace taskwire::detail {
-namespace {
-
-/// A reply is never mandatory, because RabbitMQ 4.2 changed what that flag means for direct
-/// reply-to. A closed channel is not reported as a failure, because the broker redelivers the
-/// request.
-/// *Source*: RabbitMQ, release-notes/4.2.0.md.
-failure publish_reply(channel_core& channel, const delivery& task, response answer) {
-    const auto request_properties = task.properties();
-    if (!request_properties.reply_to)
-        return {};
-    const spec::basic::publish method{.routing_key = *request_properties.reply_to,
-                                      .mandatory = false};
-    spec::basic::properties properties{.correlation_id = request_properties.correlation_id};
-    if (!answer.content_type.empty())
-        properties.content_type = answer.content_type;
-    if (!answer.headers.empty())
-        properties.headers = answer.headers;
-    const auto fault = channel.publish({method, published_properties{method, properties}.get()},
-                                       offered_body{std::move(answer.body)});
-    const bool comes_again = channel.reason() || fault.code == errc::channel_closed;
-    return comes_again ? failure{} : fault;
-}
-
-} // namespace
 
 /// False if the delivery is stale.
 bool handler_pool::acknowledge(const delivery& task) {

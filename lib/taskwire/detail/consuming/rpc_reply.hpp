@@ -1,12 +1,26 @@
 #pragma once
 
+#include <cstddef>
 #include <string_view>
 
+#include <taskwire/failure.hpp>
 #include <taskwire/message.hpp>
 #include <taskwire/run_options.hpp>
 
 /// What the asynchronous and the blocking RPC server have in common.
 namespace taskwire::detail {
+
+class channel_core;
+
+/// No broker is expected to refuse a reply of this size. Units: bytes.
+inline constexpr std::size_t safe_reply_size = std::size_t{64} * 1024;
+
+/// The properties that a handler has set. They refer to `answer`.
+spec::basic::properties properties_of(const response& answer);
+
+/// Publishes a reply without a confirm. A closed channel is not reported as a failure, because the
+/// broker redelivers the request.
+failure publish_reply(channel_core& channel, const delivery& request, response answer);
 
 /// The reply that makes a call fail with errc::call_failed and this text.
 response error_response(std::string_view text);
