@@ -1,30 +1,34 @@
 #include <common/encoding/json_text.hpp>
 
+#include <common/encoding/text.hpp>
+
 #include <fmt/format.h>
+
+#include <algorithm>
 
 namespace taskwire::tools {
 
 namespace {
 
-/// nlohmann-json leaves U+007F to U+009F unescaped, but terminals act on them. It also writes \b
-/// and \f, where the tools' output has \u0008 and \u000c.
-void append_with_escaped_controls(std::string& out, std::string_view dumped) {
-    const auto escape = [&out](unsigned code) { out += fmt::format("\\u{:04x}", code); };
-    for (std::size_t at = 0; at < dumped.size(); ++at) {
-        const char first = dumped[at];
-        if (first == '\x7f')
-            escape(0x7f);
-        else if (first != '\\' && first != '\xc2')
-            out += first;
-        else if (const auto second = static_cast<unsigned char>(dumped[++at]); second == 'b')
-            escape('\b');
-        else if (second == 'f')
-            escape('\f');
-        else if (first == '\xc2' && second < 0xa0)
-            escape(second);
-        else
-            out += dumped.substr(at - 1, 2);
-    }
+/// The first byte of U+0080 to U+00BF, whose second byte is their code.
+constexpr unsigned char latin1_lead = 0xc2;
+
+bool may_need_escape(char letter) {
+    const auto byte = static_cast<unsigned char>(letter);
+    return byte < 0x20 || byte == '"' || byte == '\\' || byte == 0x7f || byte == latin1_lead;
+}
+
+/// JSON would allow U+007F to U+009F unescaped, but terminals act on them.
+void append_escaped(std::string& out, std::string_view character) {
+    constexpr std::string_view named = "\"\\\n\r\t";
+    constexpr std::string_view names = "\"\\nrt";
+    const auto code = static_cast<unsigned char>(character.back());
+    if (const auto index = named.find(character); index != std::string_view::npos)
+        out.append({'\\', names[index]});
+    else if (code < 0xa0)
+        out += fmt::format("\\u{:04x}", code);
+    else
+        out += character;
 }
 
 } // namespace
@@ -44,12 +48,21 @@ void append_json(std::string& out, const nlohmann::ordered_json& value) {
 }
 
 bool append_json_string(std::string& out, std::string_view text) {
-    try {
-        append_with_escaped_controls(out, nlohmann::ordered_json(text).dump());
-        return true;
-    } catch (const nlohmann::ordered_json::type_error&) { // dump() validates as it writes
+    if (!is_utf8(text))
         return false;
+    out += '"';
+    while (true) {
+        const std::string_view plain{text.begin(), std::ranges::find_if(text, may_need_escape)};
+        out += plain;
+        text.remove_prefix(plain.size());
+        if (text.empty())
+            break;
+        const std::string_view character = first_character(text);
+        append_escaped(out, character);
+        text.remove_prefix(character.size());
     }
+    out += '"';
+    return true;
 }
 
 } // namespace taskwire::tools
