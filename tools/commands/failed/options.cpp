@@ -31,7 +31,7 @@ option_group failure_options(failed_options& out) {
              {"--exit", takes::number(out.which.exit_status, {0, 255}),
               "Select tasks whose command exited with status N"},
              {"--older", takes::parsed("TIME", out.which.older_than, parse_age),
-              "Select tasks that failed more than TIME ago"},
+              "Select tasks known to have failed more than TIME ago"},
              {"--failed-queue", takes::text("NAME", out.failed_queue),
               "Queue to read (default: QUEUE.failed)"},
              {"--retry",

@@ -24,8 +24,10 @@ bool selection::takes(const failed_task& task, std::uint64_t now_s) const {
         return false;
     if (exit_status && task.exit_status != exit_status)
         return false;
-    return !older_than ||
-           task.failed_at_s + static_cast<std::uint64_t>(older_than->count()) <= now_s;
+    if (!older_than)
+        return true;
+    const bool has_time = task.failed_at_s != 0;
+    return has_time && task.failed_at_s + static_cast<std::uint64_t>(older_than->count()) <= now_s;
 }
 
 std::string parse_pattern(const std::string& text, std::optional<error_pattern>& out) {
