@@ -70,9 +70,13 @@ asio::awaitable<pass_end> queue_pass::prepare(int default_priority) {
         overtaking_.limit_shortfall(0);
     if (plan_.limit)
         reader_->limit(*plan_.limit);
-    if (plan_.head_size <
-            std::min<std::uint64_t>(reader_->count().value_or(0), queue_reader::held_count_max) &&
-        !plan_.requeues.is_counted() && !reader_->has_company())
+    const std::uint64_t count = reader_->count().value_or(0);
+    // Copying a short queue is quick, and a policy with delayed-retry-type would hide what is
+    // requeued in a quorum queue.
+    const bool copies_all =
+        !plan_.limit && !plan_.requeues.is_classic() && count <= queue_reader::held_count_max;
+    if (plan_.head_size < std::min<std::uint64_t>(count, queue_reader::held_count_max) &&
+        !copies_all && !plan_.requeues.is_counted() && !reader_->has_company())
         reader_->set_head_size(plan_.head_size);
     if (plan_.approve) {
         const bool is_approved = co_await plan_.approve();

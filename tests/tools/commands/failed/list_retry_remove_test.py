@@ -418,6 +418,14 @@ class EachTaskOnce(FailedCase):
         self.assertEqual([self.count_reads(10, ids) for _ in range(2)], [(0, 30)] * 2)
         self.assertEqual(self.listed_ids(), ids)
 
+    def test_a_limit_hides_no_task_of_a_short_queue_with_delayed_retries(self):
+        if self.version < (4, 3):
+            self.skipTest("delayed retries need RabbitMQ 4.3")
+        self.declare_failed(**{"x-delayed-retry-type": "all", "x-delayed-retry-min": 600_000})
+        ids, = self.fill((8, None))
+        self.assertEqual(self.count_reads(3, ids), (0, 8))
+        self.assertEqual(self.listed_ids(), ids)
+
     def test_a_limit_looks_past_the_tasks_of_other_queues(self):
         self.declare_failed()
         self.publish_failed(3, **{"task-queue": "another"})
@@ -698,6 +706,10 @@ class DeadLetters(FailedCase):
         self.channel.basic_publish("", self.failed, b"", pika.BasicProperties(message_id="a"))
         self.dead_letter(self.queue, [True, False], message_id="b")
         self.dead_letter(self.queue, message_id="c")
+        unconfirmed = self.connection.channel()
+        for _ in range(1000):  # a shorter queue is copied whole
+            unconfirmed.basic_publish("", self.failed, b"")
+        self.until_count(1003, self.failed)
         for limit in (1, 1, 2, 3):
             self.assertEqual([task["id"] for task in self.listed("--limit", str(limit))], list("abc")[:limit])
 
