@@ -28,6 +28,14 @@ std::optional<std::string> unquote_padded(std::string_view cell) {
     return value;
 }
 
+/// The start of `text` that can neither end a cell nor change how it is read.
+std::string_view plain_prefix(std::string_view text, char separator) {
+    const auto is_special = [separator](char each) {
+        return each == separator || each == '"' || each == '\\' || each == '\n' || each == '\r';
+    };
+    return {text.begin(), std::ranges::find_if(text, is_special)};
+}
+
 } // namespace
 
 bool csv_row::is_empty() const {
@@ -50,6 +58,15 @@ const csv_row* csv_scanner::scan(std::string_view text, bool is_last) {
         place_ = place::cell_start;
     }
     while (row_.size < text.size()) {
+        if (place_ == place::unquoted || place_ == place::quoted) {
+            const auto plain =
+                plain_prefix(text.substr(row_.size), dialect_.separator.value_or('\n'));
+            row_.cells.back() += plain;
+            row_.size += plain.size();
+            follows_backslash_ = follows_backslash_ && plain.empty();
+            if (row_.size == text.size())
+                break;
+        }
         const char next = text[row_.size];
         if (next == '\r' && row_.size + 1 == text.size() && !is_last)
             return nullptr; // LF may follow
