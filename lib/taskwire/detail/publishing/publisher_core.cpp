@@ -297,7 +297,8 @@ void publisher_core::tell_outcomes(std::error_code code, std::string_view if_sen
 }
 
 TASKWIRE_INLINE void publisher_core::complete(proto::ticket which, publish_outcome outcome) {
-    ++counter_of(outcome.what(), queue_->records().counted);
+    const auto status = outcome.status();
+    ++counter_of(status, queue_->records().counted);
     auto& ended = entries_[which];
     if (ended.operation != 0)
         cancellable_.erase(std::exchange(ended.operation, 0));
@@ -305,20 +306,20 @@ TASKWIRE_INLINE void publisher_core::complete(proto::ticket which, publish_outco
         outcome.may_be_duplicated_ = true;
         ++queue_->records().counted.repeated;
     }
-    if (ended.message && outcome.confirmed())
-        spares_.give_back(std::move(ended.message));
-    else if (ended.message)
-        outcome.keep(std::move(ended.message), queue_->records().bodies);
-    ended.returned = nullptr;
-    const bool is_answer = proto::is_answer(outcome.status());
-    if (!outcome.confirmed()) [[unlikely]]
+    if (status != kind::confirmed) [[unlikely]] {
+        ended.returned = nullptr;
+        if (ended.message)
+            outcome.keep(std::move(ended.message), queue_->records().bodies);
         watch_reading(outcome);
+    } else if (ended.message) {
+        spares_.give_back(std::move(ended.message));
+    }
     if (ended.done) { // else there was no memory for the callback
         ended.done.call_in_place(std::move(outcome));
         ended.done.reset();
     }
     if (std::exchange(ended.is_flushed, false)) [[unlikely]]
-        flush_.on_outcome(is_answer);
+        flush_.on_outcome(proto::is_answer(status));
 }
 
 void publisher_core::on_writable() {
