@@ -26,7 +26,7 @@ publish_and_wait(const std::shared_ptr<State>& state, const spec::basic::publish
     blocking_call call{state, within};
     auto& core = state->core();
     publish_outcome outcome;
-    const proto::shared_body borrowed{body, nullptr};
+    const detail::shared_body borrowed{body, nullptr};
     operation_id started = 0;
     const auto start = [&](operation_id operation, auto done) {
         started = operation;

@@ -129,16 +129,16 @@ TEST_CASE("what is queued during a write leaves with the next one") {
     CHECK(queue.front().empty());
 }
 
-TEST_CASE("a shared body is not copied, and is kept until it was written") {
+TEST_CASE("a body that the caller keeps is written from its place") {
     output_queue queue;
-    const auto body = std::make_shared<const std::string>(20'000, 'b');
-    queue.splice(queue.share({*body, body}));
+    const std::string body(20'000, 'b');
+    queue.splice(body);
     REQUIRE(queue.front().size() == 1);
-    CHECK((queue.front()[0].data() == body->data()));
-    queue.sent(19'999);
-    CHECK(body.use_count() == 2);
-    queue.sent(1);
-    CHECK(body.use_count() == 1);
+    CHECK((queue.front()[0].data() == body.data()));
+    queue.sent(body.size());
+    put(queue, "next");
+    REQUIRE(queue.front().size() == 1);
+    CHECK(queue.front()[0] == "next");
 }
 
 TEST_CASE("adopted bodies stand between the bytes around them and are not copied") {

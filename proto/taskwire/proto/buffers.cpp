@@ -34,11 +34,6 @@ std::string_view output_queue::adopt(std::string body) {
     return collecting_.bodies.emplace_back(std::move(body));
 }
 
-std::string_view output_queue::share(const shared_body& body) {
-    collecting_.owners.push_back(body.owner);
-    return body.bytes;
-}
-
 std::string_view output_queue::copy(std::string_view body) {
     auto& block = collecting_.copies.emplace_back(pool().take(body.size()));
     block.append(body);
@@ -149,7 +144,6 @@ void output_queue::half::swap(half& other) noexcept {
         return;
     splices.swap(other.splices);
     bodies.swap(other.bodies);
-    owners.swap(other.owners);
     copies.swap(other.copies);
     std::swap(spliced_size, other.spliced_size);
 }
@@ -161,7 +155,6 @@ void output_queue::clear(half& which) {
         return;
     which.splices.clear();
     which.bodies.clear();
-    which.owners.clear();
     if (!abandoned_)
         for (auto& block : which.copies)
             pool().give_back(std::move(block));

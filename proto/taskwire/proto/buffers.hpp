@@ -42,12 +42,6 @@ class input_buffer {
     std::size_t begin_ = 0;
 };
 
-/// A body that stays unchanged for as long as its `owner` lives.
-struct shared_body {
-    std::string_view bytes;
-    std::shared_ptr<const void> owner;
-};
-
 /// Bytes to be written, in two halves: the socket writes one, the other collects new bytes.
 ///
 /// All that is queued during a write goes out with the next one. Small pieces are copied into one
@@ -84,8 +78,6 @@ class output_queue {
     static bool is_large(std::size_t size) { return size >= gather_size_min; }
     /// Keeps a body alive until the bytes queued since have been written.
     std::string_view adopt(std::string body);
-    /// The same for a body that has other owners.
-    std::string_view share(const shared_body& body);
     /// Copies a body, and keeps the copy as long.
     std::string_view copy(std::string_view body);
     /// Uses a body in the caller's memory until `keep_lent`. Nothing else may be queued behind it.
@@ -96,7 +88,8 @@ class output_queue {
         if (has_loan())
             copy_lent();
     }
-    /// Queues a piece of an adopted, shared, copied or lent body without copying it.
+    /// Queues a piece of a body without copying it. It must live until it was `sent`, as an
+    /// adopted, copied or lent body does.
     void splice(std::string_view piece);
 
     bool empty() const { return queued() == 0; }
@@ -119,13 +112,12 @@ class output_queue {
         byte_buffer bytes;
         std::vector<spliced_piece> splices;
         std::vector<std::string> bodies;
-        std::vector<std::shared_ptr<const void>> owners;
         std::vector<byte_buffer> copies;
         std::size_t spliced_size = 0;
 
         std::size_t size() const { return bytes.size() + spliced_size; }
         /// Nearly always: all bodies were copied into the run of bytes.
-        bool has_no_bodies() const { return bodies.empty() && owners.empty() && copies.empty(); }
+        bool has_no_bodies() const { return splices.empty() && bodies.empty() && copies.empty(); }
         void swap(half& other) noexcept;
     };
 

@@ -52,6 +52,11 @@ class lent_body {
     std::string_view bytes_;
 };
 
+/// A body that the caller keeps alive and unchanged until all that is queued with it was `sent`.
+struct lasting_body {
+    std::string_view bytes;
+};
+
 struct open_channel_result {
     channel_id channel;
     request_id request = 0;
@@ -124,9 +129,9 @@ class connection {
     /// A large body is not copied but kept until it was written.
     [[nodiscard]] publish_result publish(channel_id where, const message_head& head,
                                          std::string&& body);
-    /// The same for a body that the caller keeps too.
+    /// A large body is not copied.
     [[nodiscard]] publish_result publish(channel_id where, const message_head& head,
-                                         const shared_body& body);
+                                         lasting_body body);
     template <class Body>
     [[nodiscard]] publish_result publish(channel_id where, const spec::basic::publish& method,
                                          const spec::basic::properties& properties, Body&& body) {

@@ -217,9 +217,8 @@ publish_result connection::publish(channel_id where, const message_head& head, s
     return publish_body(where, head, body, [&] { return output_.adopt(std::move(body)); });
 }
 
-publish_result connection::publish(channel_id where, const message_head& head,
-                                   const shared_body& body) {
-    return publish_body(where, head, body.bytes, [&] { return output_.share(body); });
+publish_result connection::publish(channel_id where, const message_head& head, lasting_body body) {
+    return publish_body(where, head, body.bytes, [&] { return body.bytes; });
 }
 
 /// Method, header and bodies go out as one run: nothing else of the channel may come in between. A

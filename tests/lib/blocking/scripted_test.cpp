@@ -480,6 +480,15 @@ TEST_CASE("a publish that times out no longer refers to its large body") {
     CHECK(next.get().confirmed());
 }
 
+TEST_CASE("a large body is written whole, even if its message has timed out") {
+    played pair;
+    const blocking::batch batch{pair.open_publisher({.confirm_timeout = 20ms})};
+    constexpr std::size_t size = 12'000'000; // more than the sockets take
+    batch.publish({}, {}, std::string(size, 'a'));
+    CHECK(batch.wait().at(0).outcome.status() == kind::unknown);
+    CHECK((pair.far.expect_message().body == std::string(size, 'a')));
+}
+
 TEST_CASE("large bodies that are borrowed, moved in or copied are sent again after a loss") {
     played pair;
     const auto publisher = pair.open_publisher();

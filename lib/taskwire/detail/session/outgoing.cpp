@@ -2,26 +2,25 @@
 
 #include <algorithm>
 
-#include <taskwire/detail/session/moved_body.hpp>
 #include <taskwire/proto/encoded_method.hpp>
 
 namespace taskwire::detail {
 namespace {
 
-proto::shared_body share_text(std::string text) {
+shared_body share_text(std::string text) {
     auto owner = std::make_shared<const std::string>(std::move(text));
     return {*owner, std::move(owner)};
 }
 
-proto::shared_body share_copy(std::string_view bytes, const body_pool& pool) {
+shared_body share_copy(std::string_view bytes, const body_pool& pool) {
     auto owner = pool.copy(bytes);
     return {owner->block.view(), std::move(owner)};
 }
 
-proto::shared_body keep_large(const offered_body& body, const body_pool& pool) {
+shared_body keep_large(const offered_body& body, const body_pool& pool) {
     if (const auto* const shared = body.shared())
         return *shared;
-    if (auto* const text = string_to_keep(body))
+    if (auto* const text = body.given_string())
         return share_text(std::move(*text));
     return share_copy(body.bytes(), pool);
 }
@@ -47,8 +46,8 @@ void outgoing::assign(const spec::basic::publish& method, const spec::basic::pro
     }
     char* const head_end = wire::encode_properties(wire::encode(block_.data(), method), properties);
     std::copy(copied.begin(), copied.end(), head_end); // GCC 12 makes a loop of ranges::copy
-    body_ = body.is_large() ? keep_large(body, pool)
-                            : proto::shared_body{{head_end, copied.size()}, nullptr};
+    body_ =
+        body.is_large() ? keep_large(body, pool) : shared_body{{head_end, copied.size()}, nullptr};
 }
 
 void outgoing::assign_fault(errc fault, std::string text) {

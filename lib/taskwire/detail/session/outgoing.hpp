@@ -16,6 +16,13 @@
 
 namespace taskwire::detail {
 
+/// A body that stays unchanged for as long as its `owner` lives. Without an owner it is borrowed,
+/// and lives until its message has an outcome.
+struct shared_body {
+    std::string_view bytes;
+    std::shared_ptr<const void> owner;
+};
+
 /// A body to be published: a view that lives for the call, a string that may be moved away, or a
 /// body whose ownership can be shared.
 class offered_body {
@@ -36,21 +43,23 @@ class offered_body {
                  std::constructible_from<std::string, Body>)
     explicit offered_body(Body&& body, std::string&& converted = {})
         : bytes_(converted = std::string(std::forward<Body>(body))), given_(&converted) {}
-    /// Without an owner, the bytes live until the message has its outcome.
-    explicit offered_body(const proto::shared_body& body) : bytes_(body.bytes), shared_(&body) {}
+    explicit offered_body(const shared_body& body) : bytes_(body.bytes), shared_(&body) {}
 
     std::size_t size() const { return bytes_.size(); }
     std::string_view bytes() const { return bytes_; }
     bool is_large() const { return proto::output_queue::is_large(bytes_.size()); }
-    /// What may be moved away, or null.
-    std::string* given_string() const { return given_; }
+    /// The string to move away, or null. The limits on bytes count sizes, so a string that is
+    /// mostly spare capacity has to be copied.
+    std::string* given_string() const {
+        return given_ != nullptr && given_->capacity() / 2 <= given_->size() ? given_ : nullptr;
+    }
     /// What outlives the call, or null.
-    const proto::shared_body* shared() const { return shared_; }
+    const shared_body* shared() const { return shared_; }
 
   private:
     std::string_view bytes_;
     std::string* given_ = nullptr;
-    const proto::shared_body* shared_ = nullptr;
+    const shared_body* shared_ = nullptr;
 };
 
 /// A message to be published that owns its bytes, or the reason why it cannot be sent.
@@ -93,7 +102,7 @@ class outgoing {
     void assign_fault(errc fault, std::string text);
 
     proto::byte_buffer block_; ///< the method's arguments, the property list, a small body
-    proto::shared_body body_;  ///< or what is wrong
+    shared_body body_;         ///< or what is wrong
     std::size_t list_size_ = 0;
     std::uint16_t method_size_ = 0;
     errc fault_{};

@@ -7,7 +7,6 @@
 
 #include <taskwire/detail/session/channel_core.hpp>
 #include <taskwire/detail/session/epoch_range.hpp>
-#include <taskwire/detail/session/moved_body.hpp>
 
 namespace taskwire::detail {
 namespace {
@@ -158,6 +157,7 @@ void session::gather(std::span<const std::string_view> output) {
 void session::note_sent(std::size_t size) {
     counted().bytes_sent += size;
     machine_.sent(size, moved_at_ = now());
+    unsent_bodies_.on_sent(size);
     if (has_awaited_room() && !pending_.turn)
         post_turn();
 }
@@ -176,7 +176,7 @@ void session::on_written(std::error_code fault, std::size_t size) {
     if (state_ == state::moving_on)
         return move_on_when_idle();
     if (is_finished())
-        return;
+        return unsent_bodies_.clear();
     if (!fault)
         note_sent(size);
     else if (state_ == state::draining)
@@ -224,6 +224,8 @@ void session::finish() {
     renewal_timer_.cancel();
     stop_connecting();
     stream_.close();
+    if (!pending_.write)
+        unsent_bodies_.clear();
     bodies().clear();
     write_waiters_.complete_all({});
     complete_later(close_waiters_, {{}, reason_});
@@ -292,12 +294,18 @@ proto::publish_result session::publish_large(proto::channel_id where,
                                              const offered_body& body) {
     std::optional<proto::lent_body> lent; // until the socket has taken what it takes at once
     proto::publish_result result;
-    if (auto* const text = string_to_keep(body))
+    if (auto* const text = body.given_string()) {
         result = machine_.publish(where, head, std::move(*text));
-    else if (const auto* const shared = body.shared(); shared != nullptr && shared->owner)
-        result = machine_.publish(where, head, *shared);
-    else
+    } else if (const auto* const shared = body.shared(); shared != nullptr && shared->owner) {
+        unsent_bodies_.add(shared->owner);
+        result = machine_.publish(where, head, proto::lasting_body{shared->bytes});
+        if (result.error)
+            unsent_bodies_.on_refused();
+        else
+            unsent_bodies_.on_queued(machine_.queued_bytes());
+    } else {
         result = machine_.publish(where, head, lent.emplace(machine_, body.bytes()));
+    }
     counted().published += result.error ? 0U : 1U;
     write_early();
     return result;

@@ -12,6 +12,7 @@
 #include <taskwire/detail/async/waiters.hpp>
 #include <taskwire/detail/session/connection_core.hpp>
 #include <taskwire/detail/session/outgoing.hpp>
+#include <taskwire/detail/session/unsent_bodies.hpp>
 #include <taskwire/detail/transport/stream.hpp>
 #include <taskwire/proto/connection.hpp>
 
@@ -287,6 +288,7 @@ class session final : public connection_core, public std::enable_shared_from_thi
     asio::steady_timer renewal_timer_;
     time_point renewable_from_{}; ///< `never` during a renewal
     proto::connection machine_;
+    unsent_bodies unsent_bodies_;
 
     loops<session> loops_;
     std::weak_ptr<connector> attempt_;             ///< at an endpoint

@@ -43,11 +43,11 @@ TEST_SUITE("failed selection") {
     }
 
     TEST_CASE("a task whose time of failure is unknown is not old") {
-        selection which;
-        which.older_than = std::chrono::seconds{60};
+        selection filter;
+        filter.older_than = std::chrono::seconds{60};
         failed_task task = a_task();
         task.failed_at_s = 0;
-        CHECK_FALSE(which.takes(task, now_s));
+        CHECK_FALSE(filter.takes(task, now_s));
     }
 
     TEST_CASE("what is no pattern") {
