@@ -170,6 +170,28 @@ TEST_CASE("a binding that ends the connection is set aside until it is bound ane
     CHECK(d.replay().size() == 1);
 }
 
+TEST_CASE("a server-named queue that outlives its connection is replaced only if it is missing") {
+    refusing_topology d;
+    d.note(q::declare{});
+    d.note(q::bind{"amq.gen-1", "in", "1", {}});
+    d.reply.queue = "amq.gen-2";
+    const std::string lookup = "queue.declare queue=amq.gen-1 passive durable";
+    const std::string binding = "queue.bind queue=amq.gen-1 exchange=in routing_key=1";
+    CHECK(d.replay() == lines{lookup, binding});
+    CHECK(d.replay({{lookup, node_down}}) == lines{lookup});
+    CHECK(d.retry() == lines{lookup, binding});
+    CHECK(d.record.present_name("amq.gen-1") == "amq.gen-1");
+
+    const close_reason missing{reply_code::not_found,
+                               "NOT_FOUND - no queue 'amq.gen-1' in vhost '/'", true,
+                               q::declare::id};
+    CHECK(d.replay({{lookup, missing}}) ==
+          lines{lookup, "queue.declare durable",
+                "queue.bind queue=amq.gen-2 exchange=in routing_key=1"});
+    CHECK(d.record.replay().failures.empty());
+    CHECK(d.replay().front() == "queue.declare queue=amq.gen-2 passive durable");
+}
+
 TEST_CASE("with a server-named queue that ends the connection its bindings are set aside") {
     refusing_topology d;
     d.note(q::declare{.durable = false, .auto_delete = true});

@@ -279,7 +279,7 @@ TEST_CASE("a server-named queue gets a new name, its bindings and keys follow") 
 
 TEST_CASE("a request gets the present name of a server-named queue, and fails during its replay") {
     diary d;
-    d.note_named_by_server({.durable = false}, "amq.gen-1");
+    d.note_named_by_server({.exclusive = true}, "amq.gen-1");
     const auto request = encode_method(q::delete_{"amq.gen-1"});
     d.record.begin_replay();
     REQUIRE(d.record.next_step());
@@ -292,9 +292,9 @@ TEST_CASE("a request gets the present name of a server-named queue, and fails du
 
 TEST_CASE("a server-named queue that is declared again by its name keeps its nature") {
     diary d;
-    d.note_named_by_server({.durable = false}, "amq.gen-1");
-    d.note(q::declare{.queue = "amq.gen-1", .durable = false});
-    CHECK(d.replay() == lines{"queue.declare"});
+    d.note_named_by_server({.durable = false, .exclusive = true}, "amq.gen-1");
+    d.note(q::declare{.queue = "amq.gen-1", .durable = false, .exclusive = true});
+    CHECK(d.replay() == lines{"queue.declare exclusive"});
     CHECK(d.record.last_declared_queue(here).empty()); // its channel ended with the connection
 }
 
@@ -302,7 +302,7 @@ TEST_CASE("an empty queue name means the one last declared on the channel") {
     diary d;
     constexpr channel_id there{2, 8};
     d.note(q::declare{.queue = "b", .durable = false}, there);
-    d.note_named_by_server({.durable = false}, "amq.gen-1");
+    d.note_named_by_server({.durable = false, .exclusive = true}, "amq.gen-1");
     d.note(q::bind{"", "in", "key", {}});
     d.note(q::bind{"", "in", "", {}}); // the queue's name is also the key
     d.note(q::bind{"", "in", "", {}}, there);
@@ -310,7 +310,7 @@ TEST_CASE("an empty queue name means the one last declared on the channel") {
     CHECK(d.record.last_declared_queue(there) == "b");
     d.record.forget_channel(there);
     CHECK(d.record.last_declared_queue(there).empty());
-    CHECK(d.replay() == lines{"queue.declare queue=b", "queue.declare",
+    CHECK(d.replay() == lines{"queue.declare queue=b", "queue.declare exclusive",
                               "queue.bind queue=new-1 exchange=in routing_key=key",
                               "queue.bind queue=new-1 exchange=in routing_key=new-1",
                               "queue.bind queue=b exchange=in routing_key=b"});
@@ -350,7 +350,7 @@ TEST_CASE("a replay goes on behind what fails, reports it and keeps it") {
 
 TEST_CASE("without a server-named queue its bindings are not tried, but reported and kept") {
     diary d;
-    d.note_named_by_server({.durable = false}, "amq.gen-1");
+    d.note_named_by_server({.durable = false, .exclusive = true}, "amq.gen-1");
     d.note(q::bind{"amq.gen-1", "in", "1", {}});
     d.note(q::bind{"amq.gen-1", "in", "2", {}});
     d.note(q::bind{"jobs", "in", "3", {}});
@@ -366,14 +366,15 @@ TEST_CASE("without a server-named queue its bindings are not tried, but reported
     lines failed;
     for (const auto& each : d.record.replay().failures)
         failed.push_back(test::text_of_method(each.method.id, each.method.arguments));
-    CHECK(failed == lines{"queue.declare", "queue.bind queue=amq.gen-1 exchange=in routing_key=1",
+    CHECK(failed == lines{"queue.declare exclusive",
+                          "queue.bind queue=amq.gen-1 exchange=in routing_key=1",
                           "queue.bind queue=amq.gen-1 exchange=in routing_key=2"});
     CHECK(d.replay().size() == 4); // the next connection may do better
 }
 
 TEST_CASE("a replay that is cut off begins anew") {
     diary d;
-    d.note_named_by_server({.durable = false}, "amq.gen-1");
+    d.note_named_by_server({.durable = false, .exclusive = true}, "amq.gen-1");
     d.note(q::bind{"amq.gen-1", "in", "", {}});
     d.record.begin_replay();
     REQUIRE(d.record.next_step());
@@ -382,7 +383,7 @@ TEST_CASE("a replay that is cut off begins anew") {
     REQUIRE(renamed);
     CHECK(renamed->new_name == "amq.gen-2");
     REQUIRE(d.record.next_step()); // lost before it is answered
-    CHECK(d.replay() == lines{"queue.declare", "queue.bind queue=new-1 exchange=in"});
+    CHECK(d.replay() == lines{"queue.declare exclusive", "queue.bind queue=new-1 exchange=in"});
     const std::vector<topology::renaming> expected{{"amq.gen-2", "new-1"}};
     CHECK(d.record.replay().renamings == expected);
 }

@@ -45,8 +45,9 @@ namespace taskwire::proto {
 /// It drops what the broker deletes by itself: bindings with their queue or exchange, an
 /// auto-delete queue with its last consumer, an auto-delete exchange with its last binding. Passive
 /// declarations are not recorded; exclusive queues are, since they ended with their connection. A
-/// server-named queue is declared with an empty name again; its new name replaces the old one in
-/// its bindings, also where that was the routing key.
+/// server-named queue that has outlived the connection keeps its name. Any other is declared with
+/// an empty name again; its new name replaces the old one in its bindings, also where that was the
+/// routing key.
 ///
 /// A replay also drops each queue whose x-expires had run out at the loss, unless it is exclusive
 /// or has an open consumer. That time starts at the last declaration, basic.get or end of a
@@ -247,6 +248,8 @@ class topology {
     // topology_replay.cpp
     void begin_pass(bool is_last);
     void choose_step();
+    bool is_queue_lookup() const;
+    bool is_temporary(const entry& queue) const;
     bool needs_guard(const std::string& exchange) const;
     bool finish_guard_step();
     void forbid_guard(const std::string& exchange);
@@ -277,14 +280,15 @@ class topology {
     place next_place_ = 1;
     place step_ = 0; ///< the one whose result is due; else the last one done
     bool step_due_ = false;
-    place replay_end_ = 0;                    ///< what is recorded later exists already
-    std::set<place> unsent_;                  ///< what this replay has yet to send
-    std::set<place> restored_;                ///< what it has sent with success
-    std::set<place> skipped_;                 ///< cannot succeed in this replay, and were reported
-    std::set<place> put_off_;                 ///< to be tried again
-    std::set<place> unbound_;                 ///< bindings that have failed for a missing exchange
-    std::map<place, unsigned> repeat_counts_; ///< of declarations that this replay found missing
-    std::set<place> pinned_;                  ///< auto-delete entities that this connection uses
+    place missing_queue_ = 0;  ///< a server-named queue that its lookup has not found
+    place replay_end_ = 0;     ///< what is recorded later exists already
+    std::set<place> unsent_;   ///< what this replay has yet to send
+    std::set<place> restored_; ///< what it has sent with success
+    std::set<place> skipped_;  ///< cannot succeed in this replay, and were reported
+    std::set<place> put_off_;  ///< to be tried again
+    std::set<place> unbound_;  ///< bindings that have failed for a missing exchange
+    std::map<place, unsigned> repeat_counts_;   ///< of declarations that this replay found missing
+    std::set<place> pinned_;                    ///< auto-delete entities that this connection uses
     std::map<std::string, guard_state> guards_; ///< by exchange; they outlive a connection
     std::optional<guard_step> guard_step_;      ///< its result is due before that of `step_`
     bool uses_guards_ = false;

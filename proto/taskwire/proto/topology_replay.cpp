@@ -42,6 +42,7 @@ void topology::begin_pass(bool is_last) {
         state = guard_state::in_doubt;
     step_ = 0;
     step_due_ = false;
+    missing_queue_ = 0;
     replay_end_ = next_place_;
     is_rebind_ = false;
     is_last_ = is_last;
@@ -84,7 +85,28 @@ std::optional<encoded_method> topology::next_step() {
         choose_step();
     if (guard_step_)
         return guard_step_->method();
-    return step_due_ ? std::optional{method_at(step_)} : std::nullopt;
+    if (!step_due_)
+        return std::nullopt;
+    if (!is_queue_lookup())
+        return method_at(step_);
+    auto lookup = decoded<q::declare>(entries_.at(step_).arguments);
+    lookup.queue = entries_.at(step_).name;
+    lookup.passive = true;
+    return encode_method(lookup);
+}
+
+/// True if the due step asks whether a server-named queue has outlived the connection. The broker
+/// accepts a name that starts with "amq." only in a passive declaration.
+bool topology::is_queue_lookup() const {
+    const entry& step = entries_.at(step_);
+    return step_ != missing_queue_ && is_server_named(step) && !is_temporary(step);
+}
+
+/// True if the broker deletes the queue when our connection ends.
+bool topology::is_temporary(const entry& queue) const {
+    const node& entity = nodes_.at(key_of(kind::queue, queue.name));
+    return decoded<q::declare>(queue.arguments).exclusive ||
+           (entity.auto_delete && entity.consumers != 0);
 }
 
 /// A guard precedes the first binding from its exchange, and is removed after the last step.
@@ -168,14 +190,9 @@ std::string_view topology::redeclared_queue() const {
 
 std::vector<std::string> topology::temporary_queues() const {
     std::vector<std::string> names;
-    for (const auto& [key, entity] : nodes_) {
-        if (!entity.server_named)
-            continue;
-        const entry& queue = entries_.at(entity.declared);
-        if (decoded<q::declare>(queue.arguments).exclusive ||
-            (entity.auto_delete && entity.consumers != 0))
-            names.push_back(queue.name);
-    }
+    for (const auto& [key, entity] : nodes_)
+        if (entity.server_named && is_temporary(entries_.at(entity.declared)))
+            names.push_back(entries_.at(entity.declared).name);
     return names;
 }
 
@@ -205,9 +222,9 @@ std::optional<topology::renaming> topology::step_succeeded(std::string_view repl
         if (!may_vanish(destination_kind(ends.what), ends.destination))
             pin(kind::exchange, ends.source);
     }
-    if (found->second.what != role::queue ||
-        !decoded<q::declare>(found->second.arguments).queue.empty())
+    if (!is_server_named(found->second) || is_queue_lookup())
         return std::nullopt;
+    missing_queue_ = 0;
     renaming change{found->second.name, std::string{decoded<q::declare_ok>(reply_arguments).queue}};
     if (change.new_name.empty() || change.new_name == change.old_name)
         return std::nullopt;
@@ -385,6 +402,11 @@ void topology::step_failed(const close_reason& why) {
     const auto found = entries_.find(step_);
     if (found == entries_.end() || repeat_missing_end(found->second, why))
         return;
+    if (is_queue_lookup() && names_missing_queue(why)) {
+        missing_queue_ = step_;
+        step_due_ = true;
+        return;
+    }
     if (why.code == errc::channels_exhausted && restored_.contains(step_))
         return; // it was only repeated as a precaution
     restored_.erase(step_);

@@ -84,6 +84,25 @@ TEST_SUITE("topology") {
         CHECK_FALSE(is_routed());
     }
 
+    TEST_CASE("a durable server-named queue keeps its messages through a reconnect") {
+        restored with{shared_broker()};
+        const std::string first{take(with.near.request(q::declare{}, use_future))->queue};
+        const auto sender = take(with.near.open_publisher({}, use_future));
+        REQUIRE(take(sender.publish({.routing_key = first}, {}, "kept", use_future)).confirmed());
+        with.lose();
+        CHECK(with.seen.recovered().renamed.empty());
+        CHECK(take(with.near.request(q::purge{.queue = first}, use_future))->message_count == 1);
+
+        on_broker operator_side;
+        take(operator_side.open_channel().request(q::delete_{.queue = first}, use_future));
+        with.lose();
+        const auto report = with.seen.recovered();
+        CHECK(report.failures.empty());
+        REQUIRE(report.renamed.size() == 1);
+        with.request(q::declare{.queue = report.renamed.front().to, .passive = true});
+        with.request(q::delete_{.queue = first});
+    }
+
     TEST_CASE("a reconnect revives an expired queue only for a consumer") {
         restored with{shared_broker()};
         const table expiry{{"x-expires", 2s}};
