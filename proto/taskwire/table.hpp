@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <initializer_list>
 #include <iterator>
+#include <limits>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -221,7 +222,10 @@ std::optional<T> field_value::as() const {
         if (const auto number = as_integer()) // some clients send 2.0 as an integer
             return static_cast<T>(*number);
         const auto number = as_double();
-        return number ? std::optional{static_cast<T>(*number)} : std::nullopt;
+        constexpr double float_max = std::numeric_limits<float>::max();
+        const bool fits =
+            number && !(std::same_as<T, float> && (*number > float_max || *number < -float_max));
+        return fits ? std::optional{static_cast<T>(*number)} : std::nullopt;
     } else if constexpr (requires { typename T::period; }) {
         const auto count = as_integer();
         const std::chrono::milliseconds time{count.value_or(0)};

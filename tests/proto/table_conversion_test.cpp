@@ -52,6 +52,14 @@ TEST_CASE("a typed lookup converts a value of the right kind") {
     CHECK(fields.get<decimal>("price") == decimal{2, 150});
 }
 
+TEST_CASE("a number that is too large for a float does not fit") {
+    const table fields{{"large", 1e300}, {"negative", -1e300}, {"small", 0.5}};
+    CHECK_FALSE(fields.get<float>("large").has_value());
+    CHECK_FALSE(fields.get<float>("negative").has_value());
+    CHECK(fields.get<double>("large") == 1e300);
+    CHECK(fields.get<float>("small") == 0.5F);
+}
+
 TEST_CASE("a typed lookup returns nothing for what is absent, of another kind, or out of range") {
     const table fields{{"count", 300},
                        {"negative", -1},
