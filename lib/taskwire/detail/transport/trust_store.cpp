@@ -32,7 +32,9 @@ bool is_store_chosen() {
 
 constexpr char directory_separator = ';';
 
-void load_native_store(X509_STORE* store) {
+/// Leaves out OpenSSL's built-in paths. In a cross-build they come from the build machine, and
+/// another local user may be able to create them.
+bool load_native_store(X509_STORE* store) {
     for (const auto& encoded : windows_root_certificates()) {
         const auto* bytes = encoded.data();
         if (X509* certificate = d2i_X509(nullptr, &bytes, static_cast<long>(encoded.size()))) {
@@ -40,6 +42,7 @@ void load_native_store(X509_STORE* store) {
             X509_free(certificate);
         }
     }
+    return true;
 }
 
 #else
@@ -48,7 +51,9 @@ constexpr char directory_separator = ':';
 
 /// OpenSSL knows the store of the system that it was built for; a static program may run on
 /// another. Source of the places: Go, crypto/x509/root_linux.go.
-void load_native_store(X509_STORE* store) {
+bool load_native_store(X509_STORE* store) {
+    if (X509_STORE_set_default_paths(store) != 1)
+        return false;
     constexpr std::array bundles{
         "/etc/ssl/certs/ca-certificates.crt",                // Debian, Alpine
         "/etc/pki/tls/certs/ca-bundle.crt",                  // Fedora
@@ -58,9 +63,10 @@ void load_native_store(X509_STORE* store) {
     };
     const auto is_readable = [](const char* path) { return std::ifstream(path).is_open(); };
     if (is_readable(X509_get_default_cert_file()))
-        return;
+        return true;
     if (const auto* bundle = std::ranges::find_if(bundles, is_readable); bundle != bundles.end())
         X509_STORE_load_file(store, *bundle);
+    return true;
 }
 
 #endif
@@ -91,10 +97,8 @@ bool may_have_certificates(const std::string& directories) {
 } // namespace
 
 bool load_system_certificates(X509_STORE* store) {
-    if (X509_STORE_set_default_paths(store) != 1)
+    if (!(is_store_chosen() ? X509_STORE_set_default_paths(store) == 1 : load_native_store(store)))
         return false;
-    if (!is_store_chosen())
-        load_native_store(store);
     ERR_clear_error(); // an unreadable certificate matters only if the handshake needs it
     return true;
 }
