@@ -56,7 +56,7 @@ class connect_options {
     /// a blocked connection ends.
     std::function<void(bool blocked, std::string_view reason)> on_blocked;
 
-    /// Unknown query parameters of the URIs: worth a warning.
+    /// Unknown query parameters of the URIs. Each causes a warning, unless you clear this list.
     std::vector<std::string> unknown_parameters;
 
     /// Called on the connection's strand with each line of the log; there is none for a message

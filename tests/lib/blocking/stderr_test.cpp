@@ -2,6 +2,7 @@
 
 #include <unistd.h>
 
+#include <algorithm>
 #include <array>
 #include <csignal>
 
@@ -68,6 +69,18 @@ TEST_CASE("a recovery that keeps losing its connection says so once") {
         pair.far.expect<spec::channel::open>();
     }
     CHECK(output.text() == "taskwire: recovery keeps losing its connection: INTERNAL_ERROR\n");
+}
+
+TEST_CASE("a client that cannot start prints the reason once, and an unknown parameter") {
+    const captured_stderr output;
+    auto options = client_options::from_uri("amqp://127.0.0.1:1?heartbeet=5");
+    options.recovery.pause_first = options.recovery.pause_max = 1ms;
+    options.recovery.start_for = 200ms;
+    CHECK_THROWS_AS(blocking::client{options}, error);
+    const auto text = output.text();
+    CHECK(text.starts_with("taskwire: URI: ignoring the unknown parameter 'heartbeet'\n"
+                           "taskwire: not connected yet, and still trying: "));
+    CHECK(std::ranges::count(text, '\n') == 2);
 }
 
 TEST_CASE("a warning raises no signal if stderr has no reader") {

@@ -55,4 +55,10 @@ void log_or_print(completion_queue& queue, log_level level, std::string_view tex
         print_to_stderr(printable(part) + ": " + printable(text));
 }
 
+void warn_of_unknown_parameters(completion_queue& queue, const connect_options& options) {
+    for (const std::string& name : options.unknown_parameters)
+        log_or_print(queue, log_level::warning, "ignoring the unknown parameter '" + name + "'",
+                     "URI");
+}
+
 } // namespace taskwire::detail

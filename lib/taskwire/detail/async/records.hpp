@@ -92,4 +92,7 @@ void log(completion_queue& queue, log_level level, std::string_view what,
 void log_or_print(completion_queue& queue, log_level level, std::string_view text,
                   std::string_view part);
 
+/// A misspelled parameter of a URI would silently leave its default in force.
+void warn_of_unknown_parameters(completion_queue& queue, const connect_options& options);
+
 } // namespace taskwire::detail

@@ -166,6 +166,7 @@ void client_core::execute(const restoration_action::end_member& action) {
 }
 
 void client_core::execute(const restoration_action::ready& /*action*/) {
+    has_first_result_ = true;
     opened_.complete_all({});
     requests_.send_waiting();
 }

@@ -85,6 +85,7 @@ void client_core::start(operation_id operation, close_callback opened) {
         const auto self = weak.lock();
         return self ? self->make_second_session() : nullptr;
     };
+    warn_of_unknown_parameters(*queue_, options_.connect);
     restoration_.start(now());
     execute_actions();
 }

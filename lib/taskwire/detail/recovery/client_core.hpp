@@ -176,6 +176,7 @@ class client_core : public std::enable_shared_from_this<client_core> {
     std::map<member_id, member<publisher_core>> publishers_;
     std::map<member_id, member<consumer_core>> consumers_;
     bool has_printed_unguarded_ = false;
+    bool has_first_result_ = false; ///< it has connected, or has printed why it cannot
     std::function<void()> on_outage_;
 
     waiters<> opened_; ///< one, until the first connection is ready or recovery has given up

@@ -92,6 +92,9 @@ void client_core::execute(restoration_action::report& action) {
             print_if_unobserved(summarize_failures(each, restoration_.has_healed()));
         },
         event);
+    if (const auto* waiting = std::get_if<client_event::waiting>(&event);
+        waiting != nullptr && !std::exchange(has_first_result_, true))
+        print_if_unobserved("not connected yet, and still trying: " + describe(waiting->why));
     if (const auto* completed = std::get_if<client_event::completed>(&event);
         completed != nullptr && !completed->rebound.empty())
         print_if_unobserved("restored: " + completed->rebound.front() +

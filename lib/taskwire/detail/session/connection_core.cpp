@@ -25,6 +25,7 @@ counters connection_core::read_counters() const {
 }
 
 void connection_core::start(operation_id operation, close_callback opened) {
+    warn_of_unknown_parameters(queue(), behind().options());
     behind().start(operation, std::move(opened));
 }
 

@@ -150,6 +150,7 @@ class session final : public connection_core, public std::enable_shared_from_thi
     counters read_counters() const;
     time_point last_traffic_at() const { return moved_at_; }
     /// With the user and the virtual host, but without the password once it has logged in.
+    const connect_options& options() const { return options_; }
     const proto::connection_options& login() const { return options_.protocol; }
     const proto::connection& machine() const { return machine_; }
     /// Why the connection has ended; nullptr while it has not.
