@@ -199,7 +199,8 @@ class consumer {
     /// Answers a request and acknowledges it. The reply goes to the request's `reply_to` with its
     /// `correlation_id`, on a channel that carries no other reply. Returns the reply's outcome. If
     /// the broker does not accept the reply, the caller gets errc::call_failed. If an outage or the
-    /// timeout interrupts it, the request is delivered again. Throws if the user may not publish.
+    /// timeout interrupts it, the request is delivered again, unless it uses direct reply-to and
+    /// was already a redelivery. Throws if the user may not publish.
     publish_outcome reply(const delivery& request, body_view body,
                           const spec::basic::properties& properties = {},
                           timeout within = {}) const;
@@ -261,8 +262,8 @@ class rpc_client {
 /// heartbeats and reconnects while no call is being made.
 ///
 /// The callbacks of its options run one at a time on a second thread, so a slow one holds up no
-/// call. They may use `request_stop`, `stop_requested`, `is_connected` and `is_blocked`; other
-/// calls throw there.
+/// call. They may use `std::exit`, `request_stop`, `stop_requested`, `is_connected` and
+/// `is_blocked`; other calls throw there.
 /// *Lifetimes*: the destructor of the last handle waits like `close`, and prints the number of
 /// messages that it gives up. It also waits for a callback that is running.
 class client {

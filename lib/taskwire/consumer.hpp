@@ -24,8 +24,8 @@ namespace taskwire {
 /// is gone; unacknowledged deliveries are then delivered again.
 /// *Thread safety*: may be used from any thread.
 /// *Errors*: `next` fails with errc::consumer_cancelled when the broker cancelled the consumer
-/// (queue deleted, leader lost), with errc::cancelled after `cancel()`, and with the close reason's
-/// code when the channel died.
+/// (queue deleted, node stopped), with errc::cancelled after `cancel()`, and with the close
+/// reason's code when the channel died.
 class consumer : public detail::settling<consumer> {
   public:
     consumer() = default;

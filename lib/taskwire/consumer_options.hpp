@@ -11,8 +11,8 @@
 
 namespace taskwire {
 
-/// What a consumer does when the broker cancels it: its queue was deleted, its leader was lost, or
-/// an acknowledgement came too late.
+/// What a consumer does when the broker cancels it: its queue was deleted, the node of its classic
+/// queue has stopped, or an acknowledgement came too late.
 enum class on_cancel {
     end, ///< `next` fails with errc::consumer_cancelled
     /// After a pause. If the queue is gone, `next` fails with 404; if only its node is down, a

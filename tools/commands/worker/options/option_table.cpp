@@ -101,8 +101,8 @@ option_group task_options(worker_options& out, raw_options& raw) {
           "With --stay-open, it is also how long a child may take to exit, and how long the "
           "processes that it leaves behind may take to finish."},
          {"--ack-deadline", takes::time(out.ack_deadline), "The broker's consumer_timeout",
-          "Set it if your broker uses another value. RabbitMQ 4.3 needs it only for some tasks "
-          "of a worker with several queues, --poll, --batch or a shared limit."},
+          "Set it if your broker uses another value. On RabbitMQ 4.3, it matters only for some "
+          "tasks of a worker with several queues, --poll, --batch or a shared limit."},
          {"--lease", takes::time(out.lease_time),
           "Lease time for tasks that outlast --ack-deadline",
           "Such a task is held in a queue of its own. If its worker dies, the task is redelivered "

@@ -203,7 +203,7 @@ option_group scheduling_options(worker_options& out, raw_scheduling& raw) {
           "Serve NAME with weight N, instead of QUEUE",
           "For several queues, repeat the option or give a list such as a:4,b. Write \\, for a "
           "comma in a name. Queues that have tasks share the slots in proportion to their weights, "
-          "which default to 1. --jobs then defaults to the sum of the weights."},
+          "which default to 1. Without --strict, --jobs defaults to the sum of the weights."},
          {"--instance", takes::text("NAME", raw.instance),
           "The %i of a systemd unit, as the default queue",
           "\\xNN escapes are decoded, and --drain-timeout defaults to 60s."},

@@ -15,7 +15,7 @@
 #include <string_view>
 
 /// The requests of --stay-open, and what a child's answer or its end means for a task.
-/// docs/handlers.md specifies the protocol, which never changes.
+/// docs/handlers.md specifies the protocol.
 namespace taskwire::tools::worker {
 
 /// A random word of lower-case letters and digits.
