@@ -54,6 +54,7 @@ set(client_sources
     taskwire/detail/publishing/confirm_watch.cpp
     taskwire/detail/publishing/flush_timer.cpp
     taskwire/detail/publishing/observing.cpp
+    taskwire/detail/publishing/publisher_channel.cpp
     taskwire/detail/publishing/publisher_closing.cpp
     taskwire/detail/publishing/publisher_core.cpp
     taskwire/detail/recovery/client_actions.cpp

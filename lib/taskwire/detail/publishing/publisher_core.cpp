@@ -58,14 +58,6 @@ std::uint64_t& counter_of(kind what, counters& all) {
 
 } // namespace
 
-void publisher_core::bind(std::shared_ptr<channel_core> channel) {
-    channel_ = std::move(channel);
-    channel_->attach(shared_from_this());
-    window_.on_opened(coarse_now());
-    send_waiting();
-    arm_timer();
-}
-
 bool publisher_core::is_writable() const {
     return channel_ && channel_->is_writable(unsent_bytes_max_);
 }
@@ -84,13 +76,13 @@ void publisher_core::watch_reading(publish_outcome& failed) {
                                            explain(failed, failed.details_->message.get()));
 }
 
-TASKWIRE_INLINE publisher_core::entry& publisher_core::enter(proto::ticket which,
+TASKWIRE_INLINE publisher_core::entry& publisher_core::enter(proto::ticket ticket,
                                                              operation_id operation) {
-    if (which >= entries_.size())
-        entries_.resize(which + std::size_t{1});
-    auto& added = entries_[which];
+    if (ticket >= entries_.size())
+        entries_.resize(ticket + std::size_t{1});
+    auto& added = entries_[ticket];
     if (operation != 0) {
-        cancellable_.emplace(operation, which);
+        cancellable_.emplace(operation, ticket);
         added.operation = operation;
     }
     if (flush_.is_waiting() && !close_waiters_.empty()) [[unlikely]] // a close waits for all
@@ -105,8 +97,8 @@ TASKWIRE_INLINE void publisher_core::send_once(const proto::message_head& head, 
     const auto sent = channel_->owner().publish(channel_->id(), head, body);
     if (sent.error)
         return refuse(done, refused(sent.error));
-    const auto which = window_.add_sent({size, is_immediate}, sent.sequence, coarse_now());
-    enter(which, operation).done = std::move(done);
+    const auto ticket = window_.add_sent({size, is_immediate}, sent.sequence, coarse_now());
+    enter(ticket, operation).done = std::move(done);
     if (!timer_armed_ || window_.is_probing())
         arm_timer();
     if (watch_)
@@ -154,35 +146,35 @@ void publisher_core::keep_and_send(std::unique_ptr<outgoing> message,
     const bool leaves_at_once = admits(size);
     if (!leaves_at_once && !window_.may_wait(size))
         return refuse(done, refused(errc::window_full));
-    const auto which = window_.add({size, message->is_immediate()}, coarse_now());
-    auto& added = enter(which, operation);
+    const auto ticket = window_.add({size, message->is_immediate()}, coarse_now());
+    auto& added = enter(ticket, operation);
     added.message = std::move(message);
     added.done = std::move(done);
     if (leaves_at_once)
-        send(which, head);
+        send(ticket, head);
     arm_timer();
 }
 
 /// Sends the first waiting message, and keeps it if it may have to be sent again.
-void publisher_core::send(proto::ticket which, const proto::message_head& head) {
+void publisher_core::send(proto::ticket ticket, const proto::message_head& head) {
     proto::publish_result sent;
     try {
         sent =
-            channel_->owner().publish(channel_->id(), head, entries_[which].message->offer_body());
+            channel_->owner().publish(channel_->id(), head, entries_[ticket].message->offer_body());
         if (!sent.error)
-            window_.sent(which, sent.sequence);
+            window_.sent(ticket, sent.sequence);
     } catch (...) { // reported to the caller, or to the thread of the strand
-        window_.forget(which);
-        if (std::exchange(entries_[which], {}).is_flushed)
+        window_.forget(ticket);
+        if (std::exchange(entries_[ticket], {}).is_flushed)
             flush_.on_outcome(/*is_answer=*/false);
         throw;
     }
     if (sent.error) {
-        window_.forget(which);
-        return complete(which, refused(sent.error));
+        window_.forget(ticket);
+        return complete(ticket, refused(sent.error));
     }
     if (sends_once())
-        spares_.give_back(std::move(entries_[which].message));
+        spares_.give_back(std::move(entries_[ticket].message));
     if (watch_)
         report_sent(sent.sequence);
 }
@@ -257,8 +249,8 @@ void publisher_core::abandon() {
 }
 
 void publisher_core::on_returned(const proto::event::returned& returned) {
-    if (const auto which = window_.on_returned(returned.sequence))
-        entries_[*which].returned = std::make_unique<publish_outcome>(
+    if (const auto ticket = window_.on_returned(returned.sequence))
+        entries_[*ticket].returned = std::make_unique<publish_outcome>(
             kind::returned, static_cast<reply_code>(returned.method.reply_code),
             std::string{returned.method.reply_text});
 }
@@ -296,13 +288,13 @@ void publisher_core::tell_outcomes(std::error_code code, std::string_view if_sen
         complete(ended->which, outcome_of(*ended));
 }
 
-TASKWIRE_INLINE void publisher_core::complete(proto::ticket which, publish_outcome outcome) {
+TASKWIRE_INLINE void publisher_core::complete(proto::ticket ticket, publish_outcome outcome) {
     const auto status = outcome.status();
     ++counter_of(status, queue_->records().counted);
-    auto& ended = entries_[which];
+    auto& ended = entries_[ticket];
     if (ended.operation != 0)
         cancellable_.erase(std::exchange(ended.operation, 0));
-    if (ended.message && window_.may_be_duplicated(which)) [[unlikely]] {
+    if (ended.message && window_.may_be_duplicated(ticket)) [[unlikely]] {
         outcome.may_be_duplicated_ = true;
         ++queue_->records().counted.repeated;
     }
@@ -325,59 +317,6 @@ TASKWIRE_INLINE void publisher_core::complete(proto::ticket which, publish_outco
 void publisher_core::on_writable() {
     send_waiting();
     leave_silent_channel();
-}
-
-/// What is never confirmed takes room until its channel closes, so a client's publisher then gets
-/// another one.
-void publisher_core::leave_silent_channel() {
-    if (keeper_.on_unbound && window_.is_overdue() && is_writable())
-        channel_->owner().close_channel(channel_->id());
-}
-
-/// Each channel takes a message with it, so that this ends; but a broker that closes them before
-/// they are used would keep us busy for ever. If the connection is lost, all publishers get one.
-void publisher_core::ask_for_channel(const std::shared_ptr<channel_core>& after) {
-    again_.expires_after(pause_.next());
-    again_.async_wait([self = shared_from_this(), after](std::error_code stopped) {
-        if (!stopped && !self->ended_ && !after->owner().has_ended())
-            self->keeper_.on_unbound();
-    });
-}
-
-void publisher_core::reopen(session& on) {
-    open_confirming(
-        on, 0,
-        [self = shared_from_this()](const failure& what, std::shared_ptr<channel_core> opened) {
-            if (what)
-                self->end(what);
-            else if (self->ended_)
-                opened->release();
-            else
-                self->bind(std::move(opened));
-        });
-}
-
-void publisher_core::on_closed() {
-    if (watch_)
-        watch_->on_channel_closed(channel_->id());
-    const auto why = channel_->closed_failure();
-    const bool was_unused = window_.is_unused() && !channel_->owner().has_ended();
-    window_.on_lost(*channel_->reason(), channel_->owner().has_ended(), coarse_now());
-    const auto last = std::exchange(channel_, nullptr);
-    const auto text = describe(why);
-    tell_outcomes(why.code, text, text);
-    if (ended_) // before the channel: its client was closed
-        return wake();
-    const bool may_reopen = window_.was_size_refused() && !was_unused && !last->owner().has_ended();
-    if (!(keeper_.on_unbound || may_reopen) || is_closing_ || is_drained_to_close())
-        return end(why);
-    wake();
-    if (!keeper_.on_unbound)
-        return reopen(last->owner());
-    if (was_unused)
-        return ask_for_channel(last);
-    pause_.reset();
-    keeper_.on_unbound();
 }
 
 void publisher_core::end(failure why) {
@@ -455,34 +394,6 @@ asio::awaitable<void> wait_ready(std::shared_ptr<publisher_core> core) {
                         [](publisher_core& self, operation_id operation, auto done) {
                             self.ready(operation, std::move(done));
                         });
-}
-
-void open_confirming(connection_core& on, operation_id operation, channel_callback done) {
-    on.open_channel(
-        operation, [operation, done = std::move(done)](
-                       const failure& what, const std::shared_ptr<channel_core>& channel) mutable {
-            if (what)
-                return done(what, nullptr);
-            channel->request(proto::encode_method(spec::confirm::select{}), operation,
-                             [channel, done = std::move(done)](const failure& fault,
-                                                               const proto::event::reply*) mutable {
-                                 if (fault)
-                                     channel->release();
-                                 done(fault, fault ? nullptr : channel);
-                             });
-        });
-}
-
-void open_publisher(connection_core& on, const publisher_options& options, operation_id operation,
-                    publisher_callback done) {
-    auto core = std::make_shared<publisher_core>(on.queue(), options);
-    open_confirming(on, operation,
-                    [core = std::move(core), done = std::move(done)](
-                        const failure& what, std::shared_ptr<channel_core> channel) mutable {
-                        if (!what)
-                            core->bind(std::move(channel));
-                        done(what, what ? nullptr : core);
-                    });
 }
 
 } // namespace taskwire::detail

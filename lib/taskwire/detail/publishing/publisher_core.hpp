@@ -120,21 +120,21 @@ class publisher_core : public std::enable_shared_from_this<publisher_core> {
     bool sends_once() const { return window_.sends_once(); }
     void send_once(const proto::message_head& head, bool is_immediate, const offered_body& body,
                    operation_id operation, outcome_callback&& done);
-    entry& enter(proto::ticket which, operation_id operation);
+    entry& enter(proto::ticket ticket, operation_id operation);
     void keep_and_send(std::unique_ptr<outgoing> message, const proto::message_head& head,
                        operation_id operation, outcome_callback&& done);
-    void send(proto::ticket which, const proto::message_head& head);
+    void send(proto::ticket ticket, const proto::message_head& head);
     void report_sent(std::uint64_t sequence);
     void send_waiting();
     void tell_outcomes(std::error_code code = {}, std::string_view if_sent = {},
                        std::string_view if_not = {});
-    void complete(proto::ticket which, publish_outcome outcome);
+    void complete(proto::ticket ticket, publish_outcome outcome);
     void refuse(outcome_callback& done, publish_outcome why);
     void wake();
     void expire();
     void leave_silent_channel();
     void ask_for_channel(const std::shared_ptr<channel_core>& after);
-    void reopen(session& on);
+    void reopen(session& connection);
     void arm_timer();
 
     // publisher_closing.cpp
@@ -176,9 +176,9 @@ class publisher_core : public std::enable_shared_from_this<publisher_core> {
 asio::awaitable<void> wait_ready(std::shared_ptr<publisher_core> core);
 
 /// Opens a channel and puts it into confirm mode.
-void open_confirming(connection_core& on, operation_id operation, channel_callback done);
+void open_confirming(connection_core& connection, operation_id operation, channel_callback done);
 /// The same for a publisher that lives as long as its channel.
-void open_publisher(connection_core& on, const publisher_options& options, operation_id operation,
-                    publisher_callback done);
+void open_publisher(connection_core& connection, const publisher_options& options,
+                    operation_id operation, publisher_callback done);
 
 } // namespace taskwire::detail

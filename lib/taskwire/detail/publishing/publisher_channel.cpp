@@ -1,0 +1,99 @@
+// The part of publisher_core that opens its channel, and replaces one that has closed.
+#include <taskwire/detail/publishing/publisher_core.hpp>
+
+#include <taskwire/detail/publishing/confirm_watch.hpp>
+#include <taskwire/detail/session/channel_core.hpp>
+#include <taskwire/detail/session/session.hpp>
+
+namespace taskwire::detail {
+
+void publisher_core::bind(std::shared_ptr<channel_core> channel) {
+    channel_ = std::move(channel);
+    channel_->attach(shared_from_this());
+    window_.on_opened(coarse_now());
+    send_waiting();
+    arm_timer();
+}
+
+/// What is never confirmed takes room until its channel closes, so a client's publisher then gets
+/// another one.
+void publisher_core::leave_silent_channel() {
+    if (keeper_.on_unbound && window_.is_overdue() && is_writable())
+        channel_->owner().close_channel(channel_->id());
+}
+
+/// Each channel takes a message with it, so that this ends; but a broker that closes them before
+/// they are used would keep us busy for ever. If the connection is lost, all publishers get one.
+void publisher_core::ask_for_channel(const std::shared_ptr<channel_core>& after) {
+    again_.expires_after(pause_.next());
+    again_.async_wait([self = shared_from_this(), after](std::error_code stopped) {
+        if (!stopped && !self->ended_ && !after->owner().has_ended())
+            self->keeper_.on_unbound();
+    });
+}
+
+void publisher_core::reopen(session& connection) {
+    open_confirming(
+        connection, 0,
+        [self = shared_from_this()](const failure& fault, std::shared_ptr<channel_core> opened) {
+            if (fault)
+                self->end(fault);
+            else if (self->ended_)
+                opened->release();
+            else
+                self->bind(std::move(opened));
+        });
+}
+
+void publisher_core::on_closed() {
+    if (watch_)
+        watch_->on_channel_closed(channel_->id());
+    const auto why = channel_->closed_failure();
+    const bool was_unused = window_.is_unused() && !channel_->owner().has_ended();
+    window_.on_lost(*channel_->reason(), channel_->owner().has_ended(), coarse_now());
+    const auto last = std::exchange(channel_, nullptr);
+    const auto text = describe(why);
+    tell_outcomes(why.code, text, text);
+    if (ended_) // before the channel: its client was closed
+        return wake();
+    const bool may_reopen = window_.was_size_refused() && !was_unused && !last->owner().has_ended();
+    if (!(keeper_.on_unbound || may_reopen) || is_closing_ || is_drained_to_close())
+        return end(why);
+    wake();
+    if (!keeper_.on_unbound)
+        return reopen(last->owner());
+    if (was_unused)
+        return ask_for_channel(last);
+    pause_.reset();
+    keeper_.on_unbound();
+}
+
+void open_confirming(connection_core& connection, operation_id operation, channel_callback done) {
+    connection.open_channel(
+        operation, [operation, done = std::move(done)](
+                       const failure& fault, const std::shared_ptr<channel_core>& channel) mutable {
+            if (fault)
+                return done(fault, nullptr);
+            channel->request(proto::encode_method(spec::confirm::select{}), operation,
+                             [channel, done = std::move(done)](const failure& refusal,
+                                                               const proto::event::reply*) mutable {
+                                 if (refusal)
+                                     channel->release();
+                                 done(refusal, refusal ? nullptr : channel);
+                             });
+        });
+}
+
+void open_publisher(connection_core& connection, const publisher_options& options,
+                    operation_id operation, publisher_callback done) {
+    auto core = std::make_shared<publisher_core>(connection.queue(), options);
+    open_confirming(connection, operation,
+                    [core = std::move(core), done = std::move(done)](
+                        const failure& fault, std::shared_ptr<channel_core> channel) mutable {
+                        if (!fault)
+                            core->bind(std::move(channel));
+                        done(fault, fault ? nullptr : core);
+                    });
+}
+
+} // namespace taskwire::detail
