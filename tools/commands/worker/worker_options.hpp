@@ -94,6 +94,7 @@ struct worker_options {
     std::optional<std::chrono::milliseconds> drain_timeout;
     bool final_newline = false;    // the command gets one where the body has none
     bool keeps_exact_body = false; // --no-final-newline
+    bool reads_lines = false;      // the command takes any body on stdin for lines
     stdin_source input = stdin_source::body;
 
     bool is_strict = false;

@@ -9,6 +9,7 @@
 
 #include <algorithm>
 #include <array>
+#include <sstream>
 #include <string_view>
 #include <utility>
 
@@ -81,6 +82,18 @@ std::vector<std::size_t> find_shell_lines(const std::vector<std::string>& argv) 
         }
     }
     return lines;
+}
+
+bool starts_with_read_loop(const std::vector<std::string>& argv) {
+    const std::vector<std::size_t> lines = find_shell_lines(argv);
+    std::istringstream line(lines.empty() ? "" : argv[lines.front()]);
+    std::vector<std::string> words;
+    for (std::string word; words.size() < 3 && line >> word;)
+        if (!word.starts_with("IFS=") && word != "-r")
+            words.push_back(word);
+    // Another option, such as -d, can make `read` take something other than a line.
+    return words.size() == 3 && words[0] == "while" && words[1] == "read" &&
+           !words[2].starts_with('-');
 }
 
 } // namespace taskwire::tools

@@ -103,6 +103,14 @@ class Stdin(PitfallCase):
             self.assertEqual(self.output("--no-stdin " + command), "")
         self.output(f"{sys.executable} -c 'import sys; sys.stdin.read()' {{}}", expect=1)
 
+    def test_a_read_loop_gets_the_line_of_another_client(self):
+        loop = "while IFS= read -r line; do echo got $line; done"
+        for command in ("--shell", "sh -c"):
+            self.assertEqual(self.output(f"{command} '{loop}'"), "got body\n")
+        self.assertEqual(self.output(f"--no-final-newline --shell '{loop}'"), "")
+        self.assertEqual(self.output(f"--shell 'wc -c | {loop}'"), "got 4\n")
+        self.assertEqual(self.output("--shell 'while read -d , a; do :; done; printf %s \"$a\" | wc -c'"), "4\n")
+
     def test_other_placeholders_leave_it_there(self):
         self.assertEqual(self.output("--fields sh -c cat sh {.a} {id} {slot}", '{"a":1}'), '{"a":1}')
         self.assertEqual(self.output("-I % sh -c cat sh {}"), "body")

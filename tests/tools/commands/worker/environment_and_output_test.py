@@ -91,7 +91,8 @@ class Lines(WorkerCase):
 
     def test_a_last_one_without_newline_can_get_it(self):
         lines = "while read -r line; do echo \"<$line>\"; done"
-        for option, body, expected in [([], b"a\nb", b"<a>\n"), (["--final-newline"], b"a\nb", b"<a>\n<b>\n"),
+        for option, body, expected in [(["--no-final-newline"], b"a\nb", b"<a>\n"),
+                                       (["--final-newline"], b"a\nb", b"<a>\n<b>\n"),
                                        (["--final-newline"], b"a\nb\n", b"<a>\n<b>\n")]:
             self.given(body)
             for command in (["--shell", lines], ["sh", "-c", lines + ' <"$1"', "sh", "{file}"]):

@@ -81,8 +81,8 @@ option_group task_options(worker_options& out, raw_options& raw) {
           "passed as it is instead of being refused."},
          {"--final-newline", takes::nothing(out.final_newline),
           "End every body with a newline, on stdin and in {file}",
-          "By default, only a task that was published as a line gets one, and only on stdin. "
-          "`while read` needs it."},
+          "By default, a task gets one only on stdin, if it was published as a line or the shell "
+          "line starts with `while read`. Give this option if a script has such a loop."},
          {"--no-final-newline", takes::nothing(out.keeps_exact_body),
           "Pass every body byte for byte",
           "Use it if the command hashes, encodes or forwards stdin."},

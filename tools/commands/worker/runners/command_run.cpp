@@ -119,7 +119,8 @@ void command_run::start(const run_request& request) {
     const std::string batch = options.batch_size ? join_batch(request, metadata) : "";
     child_spec spec;
     spec.body = options.batch_size ? batch : task.body();
-    spec.body_end = end_of_body(task, options, is_line(task) && !options.keeps_exact_body);
+    const bool as_line = (is_line(task) || options.reads_lines) && !options.keeps_exact_body;
+    spec.body_end = end_of_body(task, options, as_line);
     if (const auto failure = make_arguments(task, spec))
         return on_end_(*failure);
     std::vector<std::string> variables = variables_for(metadata);
