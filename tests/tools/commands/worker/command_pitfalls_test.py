@@ -228,6 +228,14 @@ class Pitfalls(PitfallCase):
         self.assert_accepted("-- true --exit-when-empty", "true -- --exit-when-empty", "true --timeout 1s",
                              "--once true --once", "--shell true --exit-when-empty", "env taskwire worker --stay-open")
 
+    def test_a_handler_without_stay_open_fails_its_task(self):
+        (self.home / "handler").write_text('while read -r ticket n; do echo "got $n"; echo "task-done $ticket 0"; done')
+        self.output("sh handler", "7\n", expect=1)
+        self.assertRegex(self.take(self.failed)[1].headers["task-error"], "^protocol .* --stay-open")
+        self.assertEqual(self.output("cat", "task-done 7 0\n"), "task-done 7 0\n")
+        for text in ("task-done 7", "task-done 7 today", "a task-done 7 0"):
+            self.output("echo " + text)
+
     def test_an_option_that_has_no_effect_gets_a_warning(self):
         for each, count in (("true", 1), ("--batch 2 true", 1), ("--stay-open true", 0), ("--to-stdout", 0)):
             _, err = self.worker("--must-exist --prefetch 5 " + each, expect=78)

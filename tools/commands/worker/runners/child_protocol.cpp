@@ -109,6 +109,26 @@ run_result judge_fault(child_fault fault, child_result end, std::string_view mal
     return result;
 }
 
+bool ends_with_answer(std::string_view output) {
+    constexpr std::string_view prefix = "task-done ";
+    if (output.ends_with('\n'))
+        output.remove_suffix(1);
+    const std::string_view line = output.substr(output.rfind('\n') + 1);
+    if (!line.starts_with(prefix))
+        return false;
+    const std::size_t ticket_end = line.find(' ', prefix.size());
+    return ticket_end != std::string_view::npos &&
+           line.find_first_of("0123456789", ticket_end) == ticket_end + 1;
+}
+
+scheduling::run_result judge_unrequested_answer(const child_result& end) {
+    scheduling::run_result result = to_failure(end);
+    result.error = "protocol error: the command has printed task-done, as a long-lived handler "
+                   "does; give the worker --stay-open";
+    result.exit_status.reset();
+    return result;
+}
+
 std::string explain_failed_start(child_fault fault, const child_result& end,
                                  const worker_options& options) {
     switch (fault) {

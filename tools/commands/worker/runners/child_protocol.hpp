@@ -40,6 +40,13 @@ scheduling::run_result judge_answer(const child_answer& answer, child_result run
 scheduling::run_result judge_fault(scheduling::child_fault fault, child_result end,
                                    std::string_view malformed, const worker_options& options);
 
+/// True if the last line of `output` has the form of an answer.
+bool ends_with_answer(std::string_view output);
+
+/// Returns the result of a run whose command has answered without --stay-open. Such a handler has
+/// taken the body for a ticket, so it has not done the work.
+scheduling::run_result judge_unrequested_answer(const child_result& end);
+
 /// Why a child has ended before it read a request.
 std::string explain_failed_start(scheduling::child_fault fault, const child_result& end,
                                  const worker_options& options);

@@ -1,5 +1,6 @@
 #include <commands/worker/runners/command_run.hpp>
 
+#include <commands/worker/runners/child_protocol.hpp>
 #include <commands/worker/runners/metadata.hpp>
 #include <commands/worker/runners/substitution.hpp>
 #include <commands/worker/runners/task_environment.hpp>
@@ -119,6 +120,7 @@ void command_run::start(const run_request& request) {
     const std::string batch = options.batch_size ? join_batch(request, metadata) : "";
     child_spec spec;
     spec.body = options.batch_size ? batch : task.body();
+    may_echo_answer_ = ends_with_answer(spec.body);
     const bool as_line = (is_line(task) || options.reads_lines) && !options.keeps_exact_body;
     spec.body_end = end_of_body(task, options, as_line);
     if (const auto failure = make_arguments(task, spec))
@@ -162,6 +164,8 @@ void command_run::on_child_end(const child_result& result) {
             "that output, or each such task takes longer");
     }
     scheduling::run_result how = to_run_result(result, context_.options.stop_codes);
+    if (is_success(how) && !may_echo_answer_ && ends_with_answer(stdout_tail_.view()))
+        how = judge_unrequested_answer(result);
     if (captured_ && result.output_abandoned && !has_stdout_ended_)
         captured_->on_left_open();
     if (captured_)
@@ -180,11 +184,14 @@ void command_run::open_output(child_spec& spec, const run_label& label) {
         if (const auto self = weak.lock())
             self->child_.read_on();
     });
-    spec.sink = [this](output_stream which, std::string_view bytes) {
-        if (context_.options.shares_stderr && which == output_stream::standard_error)
+    spec.sink = [this](output_stream stream, std::string_view bytes) {
+        if (stream == output_stream::standard_output)
+            stdout_tail_.feed(
+                bytes.substr(bytes.size() - std::min(bytes.size(), output_tail::size_max)));
+        else if (context_.options.shares_stderr)
             stderr_tail_.feed(bytes);
-        if (!captured_ || which != output_stream::standard_output)
-            output_->take(which, bytes);
+        if (!captured_ || stream != output_stream::standard_output)
+            output_->take(stream, bytes);
         else if (!captured_->take(bytes))
             child_.terminate();
     };

@@ -59,8 +59,10 @@ class command_run : public std::enable_shared_from_this<command_run> {
     std::unique_ptr<task_output> output_;
     task_fields fields_;
     std::optional<output_capture> captured_; // its stdout
-    output_tail stderr_tail_;                // with --share-stderr
+    output_tail stdout_tail_;
+    output_tail stderr_tail_; // with --share-stderr
     child child_;
+    bool may_echo_answer_ = false; // the body itself ends like a handler's answer
     bool is_terminated_ = false;
     bool has_stdout_ended_ = false;
 };
