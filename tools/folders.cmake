@@ -151,7 +151,7 @@ taskwire_add_folder(commands/worker
         intake/ack_receipts.cpp intake/ack_sender.cpp intake/cancellations.cpp intake/fetcher.cpp
         intake/in_flight.cpp intake/queue_consumer.cpp intake/queue_setup.cpp
         options/child_options.cpp options/command_check.cpp options/command_options.cpp
-        options/help_text.cpp options/option_table.cpp options/options.cpp
+        options/help_text.cpp options/inline_code.cpp options/option_table.cpp options/options.cpp
         options/placeholder_checks.cpp options/result_options.cpp options/scheduling_options.cpp
         publish/copy_publisher.cpp publish/failing_replies.cpp publish/lease_client.cpp
         publish/result_publisher.cpp publish/retry_monitor.cpp

@@ -181,6 +181,14 @@ class Placeholders(PitfallCase):
         self.assert_accepted("gzip -c {}", "gzip -c in/{}.txt", "--fields gzip -c '{.file name}'", "sh -c {}",
                              "sh script -c a{}", "sh -c 'cat {file} >{id}'", "-I '' sh -c 'find -exec rm {} +'")
 
+    def test_nor_must_it_become_the_code_of_another_program(self):
+        for each in ("ssh host gzip {}", "--fields sudo ssh -p 22 {.host} -t 'gzip {.path}'", "perl -lane 'print {}'",
+                     "perl -Mstrict -e 'my $a = {};'", "/usr/bin/ruby -e 'puts({})'", "awk -F , '/{}/' log"):
+            self.assertIn("could inject code", self.refusal(each), each)
+        self.assert_accepted("ssh -i key {} uptime", "ssh host 'cat >{id}'", "-I {} ssh host gzip {}", "perl -e {}",
+                             "perl -ne print in/{}", "perl job.pl -e a{}", "awk -v name={} 1 in/{}", "awk -f job in/{}",
+                             "timeout 5 rsync -e ssh -a {} host:{}", "grep ssh in/{} out/{}")
+
     def test_one_that_would_not_be_replaced_is_refused(self):
         for each in ("--shell 'gzip >{id}.gz'", "-I % --shell 'gzip %'", "--stay-open --shell 'job {}'",
                      "--shell 'xargs echo {}'", """--shell "jq '.a = \\"{}\\"'" """):

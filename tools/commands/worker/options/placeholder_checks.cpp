@@ -1,5 +1,6 @@
 #include <commands/worker/options/placeholder_checks.hpp>
 
+#include <commands/worker/options/inline_code.hpp>
 #include <commands/worker/runners/substitution.hpp>
 #include <commands/worker/runners/task_fields.hpp>
 #include <common/cli/shell_word.hpp>
@@ -205,6 +206,24 @@ void refuse_text_after_c(const std::string& argument, const worker_options& opti
             found.back().placeholder, text_remedy(found.back().placeholder, options)));
 }
 
+/// The remote shell of ssh also splits a placeholder that is a whole argument.
+void refuse_text_in_inline_code(const worker_options& options) {
+    const inline_code code = find_inline_code(options.command);
+    for (const std::size_t position : code.positions) {
+        const std::string& argument = options.command[position];
+        const equivalents found =
+            task_text_in(code.is_remote ? ' ' + argument : argument, "", options);
+        if (!found.empty())
+            throw usage_error(fmt::format(
+                "{0} cannot be part of the code that {1} runs, because a task could inject code; "
+                "{2}. If every task is safe as code, add -I {{}}. If {0} is meant as text, {3}",
+                found.back().placeholder, code.program,
+                code.is_remote ? R"-(read the body from stdin, as in ssh HOST 'job -- "$(cat)"')-"
+                               : "pass it on stdin, or as an argument of its own",
+                text_remedy(found.back().placeholder, options)));
+    }
+}
+
 } // namespace
 
 void check_shell_placeholders(const std::string& line, const worker_options& options,
@@ -251,6 +270,7 @@ void check_command_placeholders(const worker_options& options, bool is_replace_g
     if (is_replace_given)
         return;
     refuse_braces_of_find(command);
+    refuse_text_in_inline_code(options);
     for (const std::string& argument : std::span(command).subspan(1)) {
         refuse_unread_fields(argument, fields_in(argument), options);
         for (const equivalent& each : parallel_placeholders_in(argument))

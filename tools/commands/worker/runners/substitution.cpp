@@ -58,14 +58,6 @@ bool is_negative_number(const std::string& text) {
     return *end == '\0' && text.find_first_not_of("0123456789.eE+-") == std::string::npos;
 }
 
-/// These programs take `--` before the command that they run.
-bool names_wrapper(std::string_view word) {
-    static constexpr std::array<std::string_view, 12> wrappers{
-        "doas",  "env",     "flock",  "ionice", "kubectl",     "nice",
-        "nohup", "runuser", "setsid", "sudo",   "systemd-run", "timeout"};
-    return std::ranges::count(wrappers, word.substr(word.rfind('/') + 1)) > 0;
-}
-
 /// True if the command could take its argument at `position` as an option. A wrapper's `--` ends
 /// only the wrapper's options, so its first one counts only directly before that argument.
 bool is_among_options(const std::vector<std::string>& argv, std::size_t position) {
@@ -83,6 +75,13 @@ bool is_in_arguments(const std::vector<std::string>& argv, std::string_view plac
 }
 
 } // namespace
+
+bool names_wrapper(std::string_view word) {
+    static constexpr std::array<std::string_view, 12> wrappers{
+        "doas",  "env",     "flock",  "ionice", "kubectl",     "nice",
+        "nohup", "runuser", "setsid", "sudo",   "systemd-run", "timeout"};
+    return std::ranges::count(wrappers, word.substr(word.rfind('/') + 1)) > 0;
+}
 
 bool is_placeholder_at(std::string_view text, std::size_t position, std::string_view placeholder) {
     const bool may_be_variable =

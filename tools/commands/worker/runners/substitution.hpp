@@ -45,4 +45,7 @@ std::string substitute(const std::vector<std::string>& argv, std::string_view bo
 std::optional<std::string_view> find_task_placeholder(const std::vector<std::string>& argv,
                                                       std::string_view body_placeholder);
 
+/// True for a program, such as `env` or `sudo`, that runs the command after its options.
+bool names_wrapper(std::string_view word);
+
 } // namespace taskwire::tools::worker
