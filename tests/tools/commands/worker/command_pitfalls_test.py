@@ -159,7 +159,8 @@ class Placeholders(PitfallCase):
     def test_a_body_that_would_go_astray_is_refused(self):
         self.assertEqual(self.output(self.correction("sh -c 'echo $1' {}")), "body\n")
         self.assertIn("-I @@", self.refusal("find {} -exec wc -l {} +"))
-        self.assertIn("add --stdin", self.refusal("cp /dev/stdin out.{}"))
+        for line in ("cp /dev/stdin out.{}", "curl --data-binary @- site/{}", "curl site/{} -F file=@-"):
+            self.assertIn("add --stdin", self.refusal(line))
         self.assert_accepted("sh -c 'echo $0' {}", "-I @@ find @@ -exec wc -l {} +", "find {} -delete",
                              "--stdin cp /dev/stdin out.{}")
 

@@ -73,10 +73,12 @@ void choose_stdin(const raw_options& raw, worker_options& options) {
             throw usage_error(
                 "--batch with --no-stdin needs {file}, or the command would not get the bodies");
     } else if (passes_body(options.command, options.body_placeholder)) {
-        if (fmt::format("{}", fmt::join(options.command, " ")).find("/dev/stdin") !=
-            std::string::npos)
-            throw usage_error("/dev/stdin would be empty, because the body is in an argument; add "
-                              "--stdin before the command");
+        const std::string text = fmt::format("{} ", fmt::join(options.command, " "));
+        for (const std::string_view name : {"/dev/stdin", "@- "}) // curl's name for it
+            if (text.find(name) != std::string::npos)
+                throw usage_error(fmt::format("{} would be empty, because the body is in an "
+                                              "argument; add --stdin before the command",
+                                              name.substr(0, name.find(' '))));
         options.input = stdin_source::unreadable;
     } else if (ffmpeg_reads_keys(options.command) &&
                // A shell line that has no fields reads the body itself, as in `-i "$(cat)"`.
