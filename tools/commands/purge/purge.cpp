@@ -1,5 +1,6 @@
 #include <commands/purge/purge.hpp>
 
+#include <common/cli/shell_word.hpp>
 #include <common/cli/takes.hpp>
 #include <queues/admin/session.hpp>
 #include <queues/stats/status_text.hpp>
@@ -41,7 +42,8 @@ command_table table_of(purge_options& out) {
         with_reader_options(
             {{"--ready", takes::nothing(out.takes_ready), "Delete the ready tasks (the default)"},
              {"--waiting", takes::nothing(out.takes_waiting), "Delete retries and delayed tasks"},
-             {"--failed", takes::nothing(out.takes_failed), "Delete all tasks in the failed queue"},
+             {"--failed", takes::nothing(out.takes_failed), "Delete all tasks in the failed queue",
+              "If other queues share it, use `taskwire failed QUEUE rm all` instead."},
              {"--all", takes::nothing(out.takes_all), "The same as --ready --waiting --failed"},
              {"-y,--yes", takes::nothing(out.is_confirmed), "Do not ask for confirmation"}},
             out.reader),
@@ -123,6 +125,15 @@ asio::awaitable<void> purge(session& session, stats::status_reader& reader,
                         status.queue, stats::count_of(status.waiting.value_or(0), "task")));
 }
 
+/// `setting` comes from a file or the environment, which the workers of other queues may share.
+void refuse_shared_failed_queue(const std::string& setting, const std::string& queue) {
+    if (!setting.empty() && setting != failed_queue_of(queue))
+        throw usage_error(fmt::format(
+            "'{0}' may also have the failed tasks of other queues. To delete only those of '{1}', "
+            "use 'taskwire failed {2} rm all'; to delete all, add --failed-queue {3}",
+            setting, queue, shell_word(queue), shell_word(setting)));
+}
+
 } // namespace
 
 int run_purge(const invocation& call) {
@@ -141,6 +152,8 @@ int run_purge(const invocation& call) {
     if (!options.takes_waiting)
         warn_if_typed(line, {"--retry"}, "on what is deleted without --waiting",
                       options.shared.warnings);
+    if (options.takes_failed && !line.typed.contains("--failed-queue"))
+        refuse_shared_failed_queue(options.reader.failed_queue, queues->front());
     if (!options.is_confirmed && ::isatty(STDIN_FILENO) == 0)
         throw usage_error("purge needs --yes when stdin is not a terminal");
     session session(call, options.shared);

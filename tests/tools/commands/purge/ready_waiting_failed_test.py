@@ -79,6 +79,16 @@ class Purge(AdminCase):
         self.produce("a")
         self.assertIn("1 ready task", self.taskwire("purge", "-qy", "--failed", self.queue)[1])
 
+    def test_a_failed_queue_that_may_be_shared_must_be_named(self):
+        shared = self.queue + "-shared"
+        self.addCleanup(self.channel.queue_delete, shared)
+        self.produce("fails")
+        self.work("--once", "--retry", "none", "--failed-queue", shared, self.queue, "false", expect=1)
+        settings = os.environ | {"TASKWIRE_FAILED_QUEUE": shared}
+        self.assertIn("rm all", self.taskwire("purge", "-y", "--all", self.queue, env=settings, expect=64)[1])
+        self.assertIn("deleted 1 failed", self.taskwire("purge", "-y", "--failed", "--failed-queue", shared,
+                                                        self.queue, env=settings)[1])
+
     def test_purge_warns_of_a_failed_queue_that_it_does_not_purge(self):
         self.produce()
         self.assertIn("without --failed", self.taskwire("purge", "-y", "--failed-queue", "other", self.queue)[1])
