@@ -135,6 +135,10 @@ foreach(part IN ITEMS client task_format reply printing blocking work_queue loop
     set_source_files_properties(${${part}_sources} PROPERTIES UNITY_GROUP ${part})
 endforeach()
 if(WIN32)
+    # The section names of an object file are limited to 10 MB, which one unit would exceed.
+    set(consuming_sources ${client_sources})
+    list(FILTER consuming_sources INCLUDE REGEX /consuming/)
+    set_source_files_properties(${consuming_sources} PROPERTIES UNITY_GROUP consuming)
     target_sources(taskwire_client PRIVATE taskwire/detail/transport/windows_roots.cpp)
     target_link_libraries(taskwire_client PUBLIC crypt32)
 endif()
