@@ -1,5 +1,5 @@
 cmake_minimum_required(VERSION 3.22)
-project(taskwire VERSION 0.7.0 LANGUAGES CXX
+project(taskwire VERSION 0.8.0 LANGUAGES CXX
     DESCRIPTION "AMQP 0-9-1 client for RabbitMQ work queues")
 
 # The libraries are for Windows and macOS, too; the tools and their packages are not.
