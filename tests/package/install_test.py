@@ -2,8 +2,10 @@
 import os
 import re
 import shutil
+import subprocess
 import unittest
 
+from harness.broker import shared_broker
 from harness.paths import BUILD, SOURCE
 from package_support import PackageCase, run
 
@@ -42,13 +44,18 @@ class Install(PackageCase):
         run("clang++-19", "-std=c++20", SOURCE / "tests/package/consumer/unit_test.cpp", *flags.split(), "-o", program)
         run(program)
 
-    def test_the_readmes_cmake_lines_build_its_programs(self):
+    def test_the_readmes_program_builds_and_runs(self):
         readme = (SOURCE / "README.md").read_text()
-        for name, code in re.findall(r"```cpp\n// (\S+)\n(.*?)```", readme, re.S):
-            (self.folder / name).write_text(code)
+        name, code = re.search(r"```cpp\n// (\S+)\n(.*?)```", readme, re.S).groups()
+        self.assertIn('"amqp://localhost"', code)
+        (self.folder / name).write_text(code.replace("amqp://localhost", shared_broker.url))
         (self.folder / "CMakeLists.txt").write_text(re.search(r"```cmake\n(.*?)```", readme, re.S)[1])
         run("cmake", "-GNinja", "-B", "build", f"-DCMAKE_PREFIX_PATH={self.install('dev')}", cwd=self.folder)
-        run("ninja", "-C", self.folder / "build", "new_task", "worker")
+        run("ninja", "-C", self.folder / "build")
+        with subprocess.Popen(["timeout", "60", self.folder / "build/app"], stdout=subprocess.PIPE, text=True) as app:
+            lines = [app.stdout.readline(), app.stdout.readline()]
+            app.terminate()
+        self.assertEqual(lines, ["confirmed\n", "hello\n"])
 
     def test_a_plain_build_is_optimised_and_needs_nothing_of_developers(self):
         absent = [f"-DCMAKE_DISABLE_FIND_PACKAGE_{each}=ON" for each in ("Python3", "pugixml", "doctest")]

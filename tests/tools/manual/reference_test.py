@@ -1,5 +1,5 @@
 """The reference pages have a table entry for each name that the sources in tools/ give a command or the broker,
-the README shows the tutorial's code, and texts for users avoid the project's private words."""
+the READMEs agree on how to link, and texts for users avoid the project's private words."""
 import re
 import unittest
 
@@ -50,19 +50,13 @@ class Reference(unittest.TestCase):
 
 
 class Readme(unittest.TestCase):
-    """package/install_test.py builds these blocks."""
+    """package/install_test.py builds and runs the README's program."""
 
     def blocks(self, language, page="README.md"):
         return re.findall(rf"^```{language}\n(.*?)^```", (TOOLS.parent / page).read_text(encoding="utf-8"), re.S | re.M)
 
-    def test_the_programs_are_the_tutorials_without_their_catch_blocks(self):
-        for name, shown in zip(("new_task", "worker"), self.blocks("cpp"), strict=True):
-            example = (TOOLS.parent / f"lib/examples/blocking_{name}.cpp").read_text(encoding="utf-8")
-            code = example[example.index("#include"):example.index(" catch (")]
-            self.assertEqual(shown, f"// {name}.cpp\n{code}\n".replace(" try {", " {").replace("\n\n", "\n"))
-
     def test_the_cmake_lines_are_the_librarys(self):
-        shown = self.blocks("cmake")[0].replace("${name}", "app")
+        shown = self.blocks("cmake")[0]
         for line in self.blocks("cmake", "lib/README.md")[0].splitlines():
             self.assertIn(line.partition("#")[0].strip(), shown)
 
