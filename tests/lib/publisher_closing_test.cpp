@@ -66,7 +66,8 @@ TEST_SUITE("publisher") {
         CHECK(take(std::move(one)).what() == kind::unknown);
         take(std::move(drained));
         take(std::move(closed));
-        CHECK(take(ended.get_future()) == std::error_code{asio::error::operation_aborted});
+        CHECK(take(ended.get_future()) ==
+              std::error_code{make_error_code(asio::error::operation_aborted)});
     }
 
     TEST_CASE("a publisher asks on its own channel, and settles what the answer brings") {

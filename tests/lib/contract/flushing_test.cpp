@@ -148,10 +148,12 @@ TEST_SUITE("contract") {
         const auto sender = take(program.open_publisher({}, use_future));
         auto outcome = sender.publish({.routing_key = "jobs"}, {}, "event", use_future);
         SUBCASE("of the client") {
-            CHECK(cancelled_close(program) == std::error_code{asio::error::operation_aborted});
+            CHECK(cancelled_close(program) ==
+                  std::error_code{make_error_code(asio::error::operation_aborted)});
         }
         SUBCASE("of the publisher") {
-            CHECK(cancelled_close(sender) == std::error_code{asio::error::operation_aborted});
+            CHECK(cancelled_close(sender) ==
+                  std::error_code{make_error_code(asio::error::operation_aborted)});
         }
         CHECK(take(std::move(outcome)).status() == kind::unknown);
     }
@@ -222,7 +224,7 @@ TEST_SUITE("contract") {
         auto running =
             images.run(asio::bind_executor(threads, relay), {.drain_timeout = 500ms}, use_future);
         CHECK(failure_of(std::move(running)).code() == errc::drain_timed_out);
-        CHECK(outcome_code == std::error_code{asio::error::operation_aborted});
+        CHECK(outcome_code == std::error_code{make_error_code(asio::error::operation_aborted)});
     }
 }
 
