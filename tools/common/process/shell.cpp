@@ -37,6 +37,25 @@ bool names_shell(std::string_view word) {
     return std::ranges::count(shells, word.substr(word.rfind('/') + 1)) > 0;
 }
 
+/// The words of a line, with `|` and `<` as words of their own, and without those that do not
+/// change what `while read` reads. Quotes are not interpreted.
+std::vector<std::string> split_words(std::string line) {
+    for (std::size_t position = 0; (position = line.find("||", position)) != std::string::npos;)
+        line.replace(position, 2, ";");
+    std::string spaced;
+    for (const char next : line)
+        if (next == '|' || next == '<')
+            spaced += {' ', next, ' '};
+        else
+            spaced += next == ';' || next == '(' || next == '&' ? ' ' : next;
+    std::istringstream stream(spaced);
+    std::vector<std::string> words;
+    for (std::string word; stream >> word;)
+        if (!word.starts_with("IFS=") && word != "-r")
+            words.push_back(word);
+    return words;
+}
+
 } // namespace
 
 std::vector<std::vector<std::string>> shell_candidates(bool stops_at_failure) {
@@ -84,16 +103,20 @@ std::vector<std::size_t> find_shell_lines(const std::vector<std::string>& argv) 
     return lines;
 }
 
-bool starts_with_read_loop(const std::vector<std::string>& argv) {
+bool has_read_loop(const std::vector<std::string>& argv) {
     const std::vector<std::size_t> lines = find_shell_lines(argv);
-    std::istringstream line(lines.empty() ? "" : argv[lines.front()]);
-    std::vector<std::string> words;
-    for (std::string word; words.size() < 3 && line >> word;)
-        if (!word.starts_with("IFS=") && word != "-r")
-            words.push_back(word);
-    // Another option, such as -d, can make `read` take something other than a line.
-    return words.size() == 3 && words[0] == "while" && words[1] == "read" &&
-           !words[2].starts_with('-');
+    const std::vector<std::string> words = split_words(lines.empty() ? "" : argv[lines.front()]);
+    constexpr std::array redirection{"done", "<"};
+    constexpr std::array loop_start{"while", "read"};
+    const auto loop = std::ranges::search(words, loop_start);
+    if (loop.end() == words.end() || !std::ranges::search(words, redirection).empty())
+        return false;
+    const auto is_pipe = [](const std::string& before, const std::string& word) {
+        return word == "|" && before != "cat";
+    };
+    // An option such as -d can make `read` take something other than a line.
+    return !loop.end()->starts_with('-') &&
+           std::adjacent_find(words.begin(), loop.begin(), is_pipe) == loop.begin();
 }
 
 } // namespace taskwire::tools

@@ -17,7 +17,8 @@ std::vector<std::string> choose_shell(const std::vector<std::vector<std::string>
 /// The position of each LINE of `sh -c LINE` in `argv`, also behind a wrapper such as `env`.
 std::vector<std::size_t> find_shell_lines(const std::vector<std::string>& argv);
 
-/// True if `argv` has a shell line that starts with `while read`, and so reads lines from stdin.
-bool starts_with_read_loop(const std::vector<std::string>& argv);
+/// True if `argv` has a shell line whose `while read` takes its lines from stdin, and not from a
+/// file or another program.
+bool has_read_loop(const std::vector<std::string>& argv);
 
 } // namespace taskwire::tools

@@ -107,6 +107,9 @@ class Stdin(PitfallCase):
         loop = "while IFS= read -r line; do echo got $line; done"
         for command in ("--shell", "sh -c"):
             self.assertEqual(self.output(f"{command} '{loop}'"), "got body\n")
+        for line in (f"set -euo pipefail; cd / || exit;{loop}", f"cat |{loop}", f"({loop}) | cat"):
+            self.assertEqual(self.output(f"--shell '{line}'"), "got body\n")
+        self.assertEqual(self.output(f"--shell '{loop} </dev/null; wc -c'"), "4\n")
         self.assertEqual(self.output(f"--no-final-newline --shell '{loop}'"), "")
         self.assertEqual(self.output(f"--shell 'wc -c | {loop}'"), "got 4\n")
         self.assertEqual(self.output("--shell 'while read -d , a; do :; done; printf %s \"$a\" | wc -c'"), "4\n")

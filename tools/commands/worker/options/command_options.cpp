@@ -137,7 +137,7 @@ void complete_command(const raw_options& raw, const command_line& line, worker_o
         check_command_placeholders(options, is_replace_given);
     }
     choose_stdin(raw, options);
-    options.reads_lines = starts_with_read_loop(options.command);
+    options.reads_lines = has_read_loop(options.command);
 }
 
 } // namespace taskwire::tools::worker

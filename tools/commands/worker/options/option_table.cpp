@@ -82,7 +82,7 @@ option_group task_options(worker_options& out, raw_options& raw) {
          {"--final-newline", takes::nothing(out.final_newline),
           "End every body with a newline, on stdin and in {file}",
           "By default, a task gets one only on stdin, if it was published as a line or the shell "
-          "line starts with `while read`. Give this option if a script has such a loop."},
+          "line reads it with `while read`. Give this option if a script has such a loop."},
          {"--no-final-newline", takes::nothing(out.keeps_exact_body),
           "Pass every body byte for byte",
           "Use it if the command hashes, encodes or forwards stdin."},
