@@ -162,10 +162,11 @@ class Placeholders(PitfallCase):
     def test_a_body_that_would_go_astray_is_refused(self):
         self.assertEqual(self.output(self.correction("sh -c 'echo $1' {}")), "body\n")
         self.assertIn("-I @@", self.refusal("find {} -exec wc -l {} +"))
-        for line in ("cp /dev/stdin out.{}", "curl --data-binary @- site/{}", "curl site/{} -F file=@-"):
+        for line in ("cp /dev/stdin out.{}", "curl --data-binary @- site/{}", "curl site/{} -F 'file=<-'",
+                     "curl -sT - site/{}", "curl --upload-file . site/{}"):
             self.assertIn("add --stdin", self.refusal(line))
         self.assert_accepted("sh -c 'echo $0' {}", "-I @@ find @@ -exec wc -l {} +", "find {} -delete",
-                             "--stdin cp /dev/stdin out.{}")
+                             "--stdin cp /dev/stdin out.{}", "jj log -r @- {}", "curl -T {} -o - site")
 
     def test_so_is_a_field(self):
         for options, line in (("--fields", "sh -c 'echo {.a.b}'"), ("", "--shell 'echo {.a.b}'")):

@@ -44,14 +44,31 @@ void use_shell(const std::string& line, worker_options& options) {
     options.body_placeholder.clear(); // a body could be code
 }
 
-/// ffmpeg reads keystrokes from stdin, unless stdin is redirected or is one of its inputs.
-bool ffmpeg_reads_keys(const std::vector<std::string>& command) {
-    const std::string text = fmt::format("{}", fmt::join(command, " "));
+/// The words of `text` from the first mention of `program` on.
+std::vector<std::string> words_from(const std::string& program, const std::string& text) {
     std::istringstream stream(text);
     std::vector<std::string> words;
     for (std::string word; stream >> word;)
-        if (!words.empty() || word == "ffmpeg" || word.ends_with("/ffmpeg"))
+        if (!words.empty() || word == program || word.ends_with('/' + program))
             words.push_back(word);
+    return words;
+}
+
+/// curl takes a stdin that it cannot read for an empty one.
+bool curl_reads_stdin(const std::string& text) {
+    const std::vector<std::string> words = words_from("curl", text);
+    const auto names_stdin = [](const std::string& option, const std::string& value) {
+        const bool is_upload =
+            option == "--upload-file" || (option.starts_with('-') && option.ends_with('T'));
+        return (is_upload && (value == "-" || value == ".")) || value == "-T-" ||
+               value.find("@-") != std::string::npos || value.find("=<-") != std::string::npos;
+    };
+    return std::ranges::adjacent_find(words, names_stdin) != words.end();
+}
+
+/// ffmpeg reads keystrokes from stdin, unless stdin is redirected or is one of its inputs.
+bool ffmpeg_reads_keys(const std::string& text) {
+    const std::vector<std::string> words = words_from("ffmpeg", text);
     const auto names_stdin = [](const std::string& option, const std::string& input) {
         return option == "-i" && (input == "-" || input.find("/dev/stdin") != std::string::npos ||
                                   input.find("pipe:") != std::string::npos);
@@ -68,19 +85,17 @@ void choose_stdin(const raw_options& raw, worker_options& options) {
         options.input = stdin_source::empty;
     if (raw.wants_stdin || options.runner() != runner_kind::process)
         return;
+    const std::string text = fmt::format("{}", fmt::join(options.command, " "));
     if (raw.wants_no_stdin) {
         if (options.batch_size && !wants_file(options.command, options.body_placeholder))
             throw usage_error(
                 "--batch with --no-stdin needs {file}, or the command would not get the bodies");
     } else if (passes_body(options.command, options.body_placeholder)) {
-        const std::string text = fmt::format("{} ", fmt::join(options.command, " "));
-        for (const std::string_view name : {"/dev/stdin", "@- "}) // curl's name for it
-            if (text.find(name) != std::string::npos)
-                throw usage_error(fmt::format("{} would be empty, because the body is in an "
-                                              "argument; add --stdin before the command",
-                                              name.substr(0, name.find(' '))));
+        if (text.find("/dev/stdin") != std::string::npos || curl_reads_stdin(text))
+            throw usage_error("the command's stdin would be empty, because the body is in an "
+                              "argument; add --stdin before the command");
         options.input = stdin_source::unreadable;
-    } else if (ffmpeg_reads_keys(options.command) &&
+    } else if (ffmpeg_reads_keys(text) &&
                // A shell line that has no fields reads the body itself, as in `-i "$(cat)"`.
                (options.reads_fields || find_shell_lines(options.command).empty())) {
         throw usage_error("ffmpeg would read the body on stdin as keystrokes, and could stop early "
