@@ -188,7 +188,8 @@ class Placeholders(PitfallCase):
 
     def test_nor_must_it_become_the_code_of_another_program(self):
         for each in ("ssh host gzip {}", "--fields sudo ssh -p 22 {.host} -t 'gzip {.path}'", "perl -lane 'print {}'",
-                     "perl -Mstrict -e 'my $a = {};'", "/usr/bin/ruby -e 'puts({})'", "awk -F , '/{}/' log"):
+                     "perl -Mstrict -e 'my $a = {};'", "/usr/bin/ruby -e 'puts({})'", "awk -F , '/{}/' log",
+                     "node -p 'f({})'", "php -r 'f({});'", "python3 -uc 'f({})'"):
             self.assertIn("could inject code", self.refusal(each), each)
         self.assert_accepted("ssh -i key {} uptime", "ssh host 'cat >{id}'", "-I {} ssh host gzip {}", "perl -e {}",
                              "perl -ne print in/{}", "perl job.pl -e a{}", "awk -v name={} 1 in/{}", "awk -f job in/{}",

@@ -10,18 +10,22 @@ namespace taskwire::tools::worker {
 
 namespace {
 
-enum class code_place { after_e, first_operand, later_operands };
+enum class code_place { option_value, first_operand, later_operands };
 
 struct interpreter {
     std::string_view name;
     code_place place;
-    std::string_view value_options; // the letters of the options that take a value
+    std::string_view value_options;     // the letters of the options that take a value
+    std::string_view code_options = {}; // those whose value is code
 };
 
 constexpr std::array interpreters{
-    interpreter{"perl", code_place::after_e, "eEIM"},
-    interpreter{"ruby", code_place::after_e, "eCEIr"},
-    interpreter{"node", code_place::after_e, "er"},
+    interpreter{"perl", code_place::option_value, "eEIM", "eE"},
+    interpreter{"ruby", code_place::option_value, "eCEIr", "e"},
+    interpreter{"node", code_place::option_value, "epr", "ep"},
+    interpreter{"php", code_place::option_value, "cdr", "r"},
+    interpreter{"python", code_place::option_value, "cWX", "c"},
+    interpreter{"python3", code_place::option_value, "cWX", "c"},
     interpreter{"awk", code_place::first_operand, "fFv"},
     interpreter{"gawk", code_place::first_operand, "fFiv"},
     interpreter{"mawk", code_place::first_operand, "fFvW"},
@@ -46,7 +50,7 @@ std::vector<std::size_t> find_positions(const std::vector<std::string>& argv, st
             const char letter = option_with_value(argv[next++], program);
             if (letter == '\0' || next == argv.size())
                 continue;
-            if (program.place == code_place::after_e && (letter == 'e' || letter == 'E'))
+            if (program.code_options.find(letter) != std::string_view::npos)
                 positions.push_back(next);
             ++next;
         }

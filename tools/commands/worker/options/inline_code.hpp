@@ -13,8 +13,8 @@ struct inline_code {
     bool is_remote = false; // ssh joins them into one line for the remote shell
 };
 
-/// Knows the `-e` of Perl, Ruby and Node.js, awk's program and ssh's command, also behind a wrapper
-/// such as `sudo`. For any other command, `positions` is empty.
+/// Knows the one-liners of the common interpreters, awk's program and ssh's command, also behind a
+/// wrapper such as `sudo`. For any other command, `positions` is empty.
 inline_code find_inline_code(const std::vector<std::string>& argv);
 
 } // namespace taskwire::tools::worker

@@ -124,7 +124,7 @@ bool ends_with_answer(std::string_view output) {
 scheduling::run_result judge_unrequested_answer(const child_result& end) {
     scheduling::run_result result = to_failure(end);
     result.error = "protocol error: the command has printed task-done, as a long-lived handler "
-                   "does; give the worker --stay-open";
+                   "does; give the worker --stay-open, or change that line";
     result.exit_status.reset();
     return result;
 }
