@@ -127,7 +127,8 @@ asio::awaitable<void> purge(session& session, stats::status_reader& reader,
 
 /// `setting` comes from a file or the environment, which the workers of other queues may share.
 void refuse_shared_failed_queue(const std::string& setting, const std::string& queue) {
-    if (!setting.empty() && setting != failed_queue_of(queue))
+    const bool names_queue = !setting.empty() && setting != "drop" && setting != "stop";
+    if (names_queue && setting != failed_queue_of(queue))
         throw usage_error(fmt::format(
             "'{0}' may also have the failed tasks of other queues. To delete only those of '{1}', "
             "use 'taskwire failed {2} rm all'; to delete all, add --failed-queue {3}",

@@ -88,6 +88,7 @@ class Purge(AdminCase):
         self.assertIn("rm all", self.taskwire("purge", "-y", "--all", self.queue, env=settings, expect=64)[1])
         self.assertIn("deleted 1 failed", self.taskwire("purge", "-y", "--failed", "--failed-queue", shared,
                                                         self.queue, env=settings)[1])
+        self.taskwire("purge", "-y", "--all", self.queue, env=os.environ | {"TASKWIRE_FAILED_QUEUE": "drop"})
 
     def test_purge_warns_of_a_failed_queue_that_it_does_not_purge(self):
         self.produce()
