@@ -1,6 +1,7 @@
 #include <commands/cancel/options.hpp>
 
 #include <commands/cancel/cancel.hpp>
+#include <common/cli/failed_queue_option.hpp>
 #include <common/cli/takes.hpp>
 #include <queues/admin/work_queue_pass.hpp>
 #include <queues/broker/related_queues.hpp>
@@ -93,7 +94,7 @@ std::optional<cancel_options> parse_cancel_options(const invocation& call) {
     std::string& failed_queue = options.reader.failed_queue;
     if (failed_queue == queue)
         throw usage_error("--failed-queue must not be QUEUE itself");
-    if (failed_queue == "drop" || failed_queue == "stop") // a worker's modes, not queue names
+    if (is_failure_action(failed_queue))
         failed_queue.clear();
     return options;
 }

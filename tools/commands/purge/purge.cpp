@@ -1,5 +1,6 @@
 #include <commands/purge/purge.hpp>
 
+#include <common/cli/failed_queue_option.hpp>
 #include <common/cli/shell_word.hpp>
 #include <common/cli/takes.hpp>
 #include <queues/admin/session.hpp>
@@ -127,8 +128,7 @@ asio::awaitable<void> purge(session& session, stats::status_reader& reader,
 
 /// `setting` comes from a file or the environment, which the workers of other queues may share.
 void refuse_shared_failed_queue(const std::string& setting, const std::string& queue) {
-    const bool names_queue = !setting.empty() && setting != "drop" && setting != "stop";
-    if (names_queue && setting != failed_queue_of(queue))
+    if (!setting.empty() && !is_failure_action(setting) && setting != failed_queue_of(queue))
         throw usage_error(fmt::format(
             "'{0}' may also have the failed tasks of other queues. To delete only those of '{1}', "
             "use 'taskwire failed {2} rm all'; to delete all, add --failed-queue {3}",

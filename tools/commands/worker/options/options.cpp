@@ -5,6 +5,7 @@
 #include <commands/worker/options/option_table.hpp>
 #include <commands/worker/options/result_options.hpp>
 #include <commands/worker/options/scheduling_options.hpp>
+#include <common/cli/failed_queue_option.hpp>
 #include <queues/broker/queues.hpp>
 #include <queues/broker/work_queue_name.hpp>
 
@@ -18,7 +19,7 @@ namespace {
 constexpr std::chrono::seconds instance_drain_timeout{60};
 
 void name_failed_queues(worker_options& options, std::string choice) {
-    if (choice == "drop" || choice == "stop") {
+    if (is_failure_action(choice)) {
         options.retries.at_end =
             choice == "drop" ? scheduling::failure_action::drop : scheduling::failure_action::stop;
         choice.clear();
