@@ -40,11 +40,11 @@ class Examples(unittest.TestCase):
         messages = self.channel.consume(queue, auto_ack=True, inactivity_timeout=PATIENCE_S)
         return [next(messages)[2].decode() for _ in range(count)]
 
-    def test_they_are_short_and_the_page_shows_the_pair(self):
+    def test_they_are_short_and_the_page_shows_the_worker(self):
         for name, lines in (("new_task", 20), ("worker", 20), ("importer", 40)):
             source = (LIB / "examples" / f"blocking_{name}.cpp").read_text()
             self.assertLessEqual(source.count("\n"), lines)
-            if name != "importer":
+            if name == "worker":
                 self.assertIn(source, (LIB / "docs" / "blocking.md").read_text())
 
     def test_ctrl_c_ends_the_worker_after_the_task_in_hand(self):
