@@ -464,7 +464,7 @@ TEST_CASE("run warns of a reply that its queue has refused") {
     CHECK(line.get().find("nacked") != std::string::npos);
 }
 
-TEST_CASE("a publish that times out no longer refers to its large body") {
+TEST_CASE("a publish that times out keeps no reference to its large body") {
     played pair;
     const auto publisher = pair.open_publisher({.unconfirmed_count_max = 1});
     auto body = std::make_unique<std::string>(100'000, 'a');
