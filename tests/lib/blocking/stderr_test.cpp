@@ -73,10 +73,15 @@ TEST_CASE("a recovery that keeps losing its connection says so once") {
 
 TEST_CASE("a client that cannot start prints the reason once, and an unknown parameter") {
     const captured_stderr output;
-    auto options = client_options::from_uri("amqp://127.0.0.1:1?heartbeet=5");
+    server listener;
+    auto options = options_at(listener.port(), client_options::from_uri("amqp://?heartbeet=5"));
     options.recovery.pause_first = options.recovery.pause_max = 1ms;
-    options.recovery.start_for = 200ms;
-    CHECK_THROWS_AS(blocking::client{options}, error);
+    auto opening = aside([&] { return blocking::client{options}; });
+    for (int count = 0; count < 3; ++count)
+        listener.accept().hang_up();
+    auto broker = listener.accept();
+    broker.open();
+    opening.get().close();
     const auto text = output.text();
     CHECK(text.starts_with("taskwire: URI: ignoring the unknown parameter 'heartbeet'\n"
                            "taskwire: not connected yet, and still trying: "));
