@@ -200,8 +200,9 @@ class Stderr(AdminCase):
                                   (["--share-stderr", "--stay-open"], "50%")):
             gate = self.gate()
             self.produce("task")
+            answer = "echo task-done $t 0" if "--stay-open" in options else ""
             worker = self.start("--once", *options, self.queue, "--shell",
-                                rf"read -r t _ || :; printf 'a\n10%%\r50%%\n' >&2; {gate.shell()}; echo task-done $t 0")
+                                rf"read -r t _ || :; printf 'a\n10%%\r50%%\n' >&2; {gate.shell()}; {answer}")
             self.hear(worker, "50%")
             self.until_status(workers=1)
             self.assertEqual(self.status(*WITHIN)["workers"][0]["oldest_tasks"][0].get("stderr"), expected)
