@@ -168,13 +168,14 @@ void call_queue::post_jobs(const any_handler& handler) {
 
 void call_queue::withdraw_unless(const std::function<bool(delivery_id)>& may_start) {
     std::unique_lock lock{mutex_};
-    const auto withdrawn = std::ranges::stable_partition(
-        queued_, [&](std::size_t number) { return may_start(calls_[number].batch.front()); });
-    if (withdrawn.empty())
-        return;
-    ended_.insert(ended_.end(), withdrawn.begin(), withdrawn.end());
-    queued_.erase(withdrawn.begin(), withdrawn.end());
-    notify(std::move(lock));
+    const auto withdrawn_count = std::erase_if(queued_, [&](std::size_t number) {
+        if (may_start(calls_[number].batch.front()))
+            return false;
+        ended_.push_back(number);
+        return true;
+    });
+    if (withdrawn_count > 0)
+        notify(std::move(lock));
 }
 
 /// The lock keeps the job alive, and so its executor.
