@@ -147,8 +147,9 @@ class WaitingTasks(Format8Case):
     def test_delayed_beyond_the_longest_retry_queue(self):
         longest = self.declare_waiting(self.queue + ".retry.86400000", 86_400_000)
         self.leave_counted(longest, "at", {"task-not-before": 4102444800000}, message_id="at")
-        self.assertEqual(f"at\tdelayed\t{longest}\n",
-                         self.taskwire("cancel", "--dry-run", "--match", "*", self.queue)[0])
+        # A dry run would put the task back, and by its timestamp it is overdue to leave this queue.
+        self.assertIn(f"cancelled at: delayed in {longest}\n", self.taskwire("cancel", "-v", self.queue, "at")[1])
+        self.assertEqual(b"at", self.next_message(self.queue + ".failed")[1])
 
     def assert_is_retried(self, headers, **properties):
         self.leave_counted(self.waiting, "retried", {"task-attempt": 1, **FAILURE, **self.origin, **headers},
