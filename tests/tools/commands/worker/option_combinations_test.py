@@ -56,6 +56,11 @@ def covering_rows():
 
 
 class Pairs(WorkerCase):
+    def single_active_arguments(self, row):
+        """A classic queue of RabbitMQ 3.10 crashes if a message arrives while a standby takes over."""
+        may_crash = self.version < (3, 11) and row["workers"] > 1 and (row["delays"] or row["failures"])
+        return {"x-single-active-consumer": True, **({"x-queue-type": "quorum"} if may_crash else {})}
+
     def prepare(self, row):
         """Creates and fills the queues; returns their names, and the numbers of the bad tasks."""
         queues = [f"{self.queue}-{each}" for each in ("a", "b")[:1 if row["queues"] == "one" else 2]]
@@ -66,7 +71,7 @@ class Pairs(WorkerCase):
             for suffix in ("", ".failed", ".retry.100", ".retry.1000"):
                 self.addCleanup(self.channel.queue_delete, queue + suffix)
             if row["queue type"] == "single active" and index == 0:
-                self.channel.queue_declare(queue, durable=True, arguments={"x-single-active-consumer": True})
+                self.channel.queue_declare(queue, durable=True, arguments=self.single_active_arguments(row))
             numbers = range(TASK_COUNT)[index::len(queues)]
             for part, delay in ((numbers[3:], ()), (numbers[:3], ("--delay", "1500ms") * row["delays"])):
                 subprocess.run([*PRODUCER, "-q", "--url", self.broker, "--create", "--queue-type",
