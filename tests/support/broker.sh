@@ -286,6 +286,7 @@ halt() {
         # RabbitMQ takes TERM as the request for an orderly stop, but loses it while it boots.
         if [[ -e $dir/booted ]]; then
             kill -TERM "$(<"$dir/node.pid")" 2>/dev/null || true
+            kill -CONT "$(<"$dir/node.pid")" 2>/dev/null || true # a test may have suspended it
             await_false node_alive || true
         fi
         if node_alive; then

@@ -2,6 +2,7 @@
 import os
 import pathlib
 import shutil
+import signal
 import subprocess
 import sys
 import tempfile
@@ -16,10 +17,11 @@ CPP_FILE = paths.SOURCE / "tests/lib/uri_test.cpp"
 PYTHON_FILE = paths.SOURCE / "tests/tools/main/subcommands_and_help_test.py"
 
 
-def processes_with(marker):
-    """The environment files of the processes that have inherited the marker."""
-    return subprocess.run(["grep", "-ls", marker, *pathlib.Path("/proc").glob("[0-9]*/environ")],
-                          capture_output=True).stdout.split()
+def processes_with(text, file="environ"):
+    """The ids of the processes that have the text in this file of /proc."""
+    listing = subprocess.run(["grep", "-ls", text, *pathlib.Path("/proc").glob(f"[0-9]*/{file}")],
+                             capture_output=True, text=True).stdout
+    return {int(pathlib.Path(path).parent.name) for path in listing.split()}
 
 
 class SingleTest(unittest.TestCase):
@@ -63,6 +65,8 @@ class SingleTest(unittest.TestCase):
                        env={**os.environ, "MARKER": marker})
         next(line for line in runner.stdout if line.startswith("test_"))  # its own broker is running
         self.assertGreater(len(processes_with(marker)), 3)
+        [node] = processes_with(marker) & processes_with("taskwire_node", "cmdline")
+        os.kill(node, signal.SIGSTOP)  # as several of its cases do
         runner.terminate()
         runner.communicate(timeout=PATIENCE_S)
         self.assertEqual(runner.returncode, 143)
