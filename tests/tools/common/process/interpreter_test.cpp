@@ -34,9 +34,9 @@ TEST_CASE("a missing interpreter is not a missing command") {
     CHECK(reason(folder.file("locked", "#!/bin/sh\n", 0644)) == "Permission denied");
     CHECK(reason(folder.path() + "/none") == "No such file or directory");
 
-    std::ifstream self("/proc/self/exe", std::ios::binary);
-    std::string program{std::istreambuf_iterator<char>(self), {}};
-    const std::string loader = interpreter_of("/proc/self/exe");
+    std::ifstream shell_file("/bin/sh", std::ios::binary);
+    std::string program{std::istreambuf_iterator<char>(shell_file), {}};
+    const std::string loader = interpreter_of("/bin/sh");
     program.replace(program.find(loader), 4, "/xxx");
     CHECK(reason(folder.file("foreign", program, 0755)) ==
           "its interpreter '/xxx" + loader.substr(4) + "': No such file or directory");
