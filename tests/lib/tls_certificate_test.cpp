@@ -1,8 +1,10 @@
 #include <doctest/doctest.h>
 
 #include <cstdlib>
+#include <filesystem>
 
 #include <asio/detached.hpp>
+#include <openssl/x509.h>
 
 #include <taskwire/client.hpp>
 
@@ -181,6 +183,15 @@ TEST_SUITE("tls") {
         SUBCASE("a root for code signing is not") {
             const stored_certificate root{L"Root", authority, "1.3.6.1.5.5.7.3.3"};
             CHECK(verdict() == errc::certificate_untrusted);
+        }
+        SUBCASE("a root in OpenSSL's own folder is not") {
+            namespace fs = std::filesystem;
+            const fs::directory_iterator root{certificate_path("hashed")};
+            const auto copy = X509_get_default_cert_dir() / root->path().filename();
+            fs::create_directories(copy.parent_path());
+            fs::copy_file(root->path(), copy);
+            CHECK(verdict() == errc::certificate_untrusted);
+            fs::remove(copy);
         }
     }
 #else
