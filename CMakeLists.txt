@@ -1,4 +1,4 @@
-cmake_minimum_required(VERSION 3.22)
+cmake_minimum_required(VERSION 3.22...4.4)
 project(taskwire VERSION 0.8.0 LANGUAGES CXX
     DESCRIPTION "AMQP 0-9-1 client for RabbitMQ work queues")
 
@@ -34,6 +34,7 @@ if(PROJECT_IS_TOP_LEVEL AND NOT CMAKE_BUILD_TYPE AND NOT CMAKE_CONFIGURATION_TYP
     set(CMAKE_BUILD_TYPE Release CACHE STRING "Release, Debug, RelWithDebInfo, MinSizeRel" FORCE)
 endif()
 
+set(CMAKE_CXX_SCAN_FOR_MODULES OFF) # there are none, and ccache cannot cache the scans
 if(TASKWIRE_UNITY_BUILD) # these variables do not reach the targets of an enclosing project
     set(CMAKE_UNITY_BUILD ON)
     set(CMAKE_UNITY_BUILD_BATCH_SIZE 0)

@@ -1,7 +1,12 @@
 # What every target of this tree shares: the language level, the warnings and the sanitizers.
 
 add_library(taskwire_build INTERFACE)
-target_compile_features(taskwire_build INTERFACE cxx_std_20)
+# The programs are C++23. The libraries alone, and their headers always, need only C++20.
+if(TASKWIRE_BUILD_TOOLS OR TASKWIRE_BUILD_CODEGEN OR TASKWIRE_BUILD_FUZZ)
+    target_compile_features(taskwire_build INTERFACE cxx_std_23)
+else()
+    target_compile_features(taskwire_build INTERFACE cxx_std_20)
+endif()
 if(MSVC) # and clang-cl
     target_compile_options(taskwire_build INTERFACE /W4 /permissive- /utf-8 /bigobj
         $<$<BOOL:${TASKWIRE_WERROR}>:/WX>
