@@ -54,8 +54,7 @@ std::size_t find_address_end(std::string_view text) {
         return text.find(":/", local.size());
     const std::string_view head = text.substr(0, text.find('/'));
     health::address tcp;
-    const bool is_host_and_port =
-        head.find(':') != std::string_view::npos && health::parse_address(head, tcp).empty();
+    const bool is_host_and_port = head.contains(':') && health::parse_address(head, tcp).empty();
     return is_host_and_port ? text.find('/') : text.find(":/");
 }
 

@@ -41,8 +41,8 @@ std::string_view summarized(std::string_view error) {
 bool is_printed_as(std::string_view error, std::string_view text) {
     if (error.empty())
         return text == summarized(error);
-    return printable(error).find(text) != std::string::npos ||
-           printable(pattern_of(summarized(error))).find(text) != std::string::npos;
+    return printable(error).contains(text) ||
+           printable(pattern_of(summarized(error))).contains(text);
 }
 
 void error_summary::add(std::string_view error) {

@@ -79,7 +79,7 @@ std::string dump(const json& value) {
 void append_field(std::string& out, const std::string& name, const json& value,
                   std::string_view indent) {
     const std::string text = value.is_string() ? value.get<std::string>() : dump(value);
-    if (text.find('\n') == std::string::npos) {
+    if (!text.contains('\n')) {
         out += fmt::format("{}{}: {}\n", indent, printable(name), printable(text));
         return;
     }

@@ -32,13 +32,13 @@ bool selection::takes(const failed_task& task, std::uint64_t now_s) const {
 
 std::string parse_pattern(const std::string& text, std::optional<error_pattern>& out) {
     // This comes from a shell command in a pasted error. An empty alternative would match all.
-    if (text.find("||") != std::string::npos) {
+    if (text.contains("||")) {
         out = error_pattern{text, nullptr};
         return {};
     }
     const auto compiled = std::make_shared<regex_t>();
     const int fault = ::regcomp(compiled.get(), text.c_str(), REG_EXTENDED | REG_NOSUB);
-    if (fault != 0 && text.find(' ') == std::string::npos) { // a pasted error has several words
+    if (fault != 0 && !text.contains(' ')) { // a pasted error has several words
         std::array<char, 200> why{};
         ::regerror(fault, compiled.get(), why.data(), why.size());
         return "'" + text + "' is not a valid regular expression: " + why.data();

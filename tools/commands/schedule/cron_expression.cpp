@@ -117,7 +117,7 @@ cron_pattern::values parse_field(const std::string& text, const cron_field& fiel
             values.set(*day);
             continue;
         }
-        const bool has_step = item.find('/') != std::string_view::npos;
+        const bool has_step = item.contains('/');
         const number_range range = parse_range(take_until(item, "/"), has_step, field);
         std::uint64_t step = 1;
         if (has_step && !parse_number(item, steps, step).empty())
@@ -175,12 +175,12 @@ std::optional<std::string> name_quartz_days(std::string_view item) {
     constexpr std::string_view names = "sunmontuewedthufrisat";
     const std::string_view suffix = item.substr(std::min(item.find_first_of("/#"), item.size()));
     std::string_view days = item.substr(0, item.size() - suffix.size());
-    const bool is_open_range = suffix.starts_with('/') && days.find('-') == std::string_view::npos;
+    const bool is_open_range = suffix.starts_with('/') && !days.contains('-');
     std::string result;
     while (!days.empty()) {
         const std::string_view day = take_until(days, "-");
         const std::size_t digit = day.find_first_of("1234567");
-        if (digit == std::string_view::npos && day.find('0') != std::string_view::npos)
+        if (digit == std::string_view::npos && day.contains('0'))
             return std::nullopt;
         if (digit == std::string_view::npos) {
             result += day;
@@ -197,7 +197,7 @@ std::optional<std::string> name_quartz_days(std::string_view item) {
 } // namespace
 
 std::string check_weekday_numbers(const std::string& expression) {
-    if (expression.find('?') == std::string::npos)
+    if (!expression.contains('?'))
         return {};
     const std::size_t start = expression.rfind(' ') + 1;
     const std::string_view weekdays = std::string_view(expression).substr(start);

@@ -44,7 +44,7 @@ std::string_view take_name(std::string_view& text) {
         return take_word(text);
     const std::string_view quote = text.substr(0, 1);
     text.remove_prefix(1);
-    if (text.find(quote) == std::string_view::npos)
+    if (!text.contains(quote))
         throw usage_error(fmt::format("the closing {} is missing", quote));
     const std::string_view name = take_until(text, quote);
     skip_blanks(text);
@@ -84,9 +84,8 @@ void check_entry_name(std::string_view name) {
 
 bool looks_like_command(std::string_view queue, std::string_view body) {
     const std::string_view extension = queue.substr(std::min(queue.rfind('.'), queue.size()));
-    return queue.find_first_of("/~$({") == 0 || queue.find("./") != std::string_view::npos ||
-           queue.find("bin/") != std::string_view::npos ||
-           queue.find('=') != std::string_view::npos || is_one_of(script_extensions, extension) ||
+    return queue.find_first_of("/~$({") == 0 || queue.contains("./") || queue.contains("bin/") ||
+           queue.contains('=') || is_one_of(script_extensions, extension) ||
            is_one_of(crontab_words, queue) || (queue == "test" && body.starts_with('-'));
 }
 
@@ -98,7 +97,7 @@ std::string_view doubt_about(const std::string& queue, std::string_view body) {
                "command";
     const std::string lowered = in_lower_case(queue);
     // Some zone names are ordinary words, so a lower-case QUEUE such as `japan` gets no warning.
-    const bool may_be_zone = queue != lowered || queue.find('/') != std::string::npos;
+    const bool may_be_zone = queue != lowered || queue.contains('/');
     if (may_be_zone && !find_time_zone(queue).empty())
         return "a time zone; set that with a line CRON_TZ=ZONE above";
     return is_nth_weekday(queue) ? "a sixth field; WHEN has five" : "";
@@ -157,7 +156,7 @@ std::string short_hash(const std::string& text) {
 
 /// The zone that a line sets; nothing if the line is not of the form NAME=VALUE.
 std::optional<zone> parse_setting(std::string_view line) {
-    if (line.find('=') == std::string_view::npos)
+    if (!line.contains('='))
         return std::nullopt;
     std::string_view left = take_until(line, "=");
     const std::string name = in_lower_case(take_word(left));

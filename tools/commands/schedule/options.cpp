@@ -110,9 +110,9 @@ entry parse_operands(std::vector<std::string> words, schedule_options& options) 
     if (words.size() > 3 || words[0] == "@every")
         throw usage_error("put WHEN in quotes, and BODY too: '*/5 * * * *' QUEUE 'the body', or "
                           "'@every 30s' QUEUE");
-    if (words[0].find("TZ=") != std::string::npos)
+    if (words[0].contains("TZ="))
         throw usage_error("WHEN cannot set a time zone; use --tz");
-    if (words[0].find(": ") != std::string::npos)
+    if (words[0].contains(": "))
         throw usage_error("WHEN cannot name the entry; use --name");
     if (words[0].find_first_of(" \t@*") == std::string::npos)
         throw usage_error(fmt::format(

@@ -46,9 +46,9 @@ std::string remedy_for_command(const worker_options& options) {
         return "a COMMAND without a slash is looked up in $PATH; for the file in this directory, "
                "write " +
                shell_word("./" + program);
-    if (program.find('{') != std::string::npos)
+    if (program.contains('{'))
         return "placeholders are replaced only in the arguments of COMMAND";
-    if (program.find(' ') != std::string::npos)
+    if (program.contains(' '))
         return "to run a command line, put --shell before it";
     return fmt::format("it was taken as the COMMAND for queue '{}'; check both arguments",
                        options.queues.front().name);

@@ -67,16 +67,15 @@ std::string_view read_shell_line(std::string_view text, const std::string& place
         if (rest.empty() || rest.starts_with('#'))
             return text.substr(1, end - 1);
     }
-    if (text.find(" ;") == std::string_view::npos && text.find("\t;") == std::string_view::npos)
+    if (!text.contains(" ;") && !text.contains("\t;"))
         return text;
-    const char quote = text.find('\'') == std::string_view::npos ? '\'' : '"';
+    const char quote = text.contains('\'') ? '"' : '\'';
     throw usage_error(fmt::format(
         "{}: ' ;' in the value of 'shell' could start a comment or a command. For a comment, use "
         "#. Otherwise {}",
         place,
-        text.find(quote) == std::string_view::npos
-            ? fmt::format("write: shell = {0}{1}{0}", quote, text)
-            : "remove the space before each ';'"));
+        text.contains(quote) ? "remove the space before each ';'"
+                             : fmt::format("write: shell = {0}{1}{0}", quote, text)));
 }
 
 /// The section that begins; "" if it is no tool's.

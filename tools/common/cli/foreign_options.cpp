@@ -45,7 +45,7 @@ constexpr foreign_option foreign_options[] = {
 std::string_view advise_on_foreign_option(std::string_view subcommand, std::string_view name) {
     for (const foreign_option& each : foreign_options)
         if ((each.subcommand.empty() || each.subcommand == subcommand) &&
-            fmt::format(" {} ", each.names).find(fmt::format(" {} ", name)) != std::string::npos)
+            fmt::format(" {} ", each.names).contains(fmt::format(" {} ", name)))
             return each.advice;
     return {};
 }

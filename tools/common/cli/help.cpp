@@ -61,9 +61,8 @@ std::string render_rows(std::string_view title, const std::vector<help_row>& row
 
 std::vector<std::string_view> value_notes(const command_table& table) {
     const auto takes = [options = table.options()](std::string_view name) {
-        return std::ranges::any_of(options, [name](const option* each) {
-            return each->value.name.find(name) != std::string::npos;
-        });
+        return std::ranges::any_of(
+            options, [name](const option* each) { return each->value.name.contains(name); });
     };
     std::vector<std::string_view> result;
     if (takes("TIME"))

@@ -61,9 +61,8 @@ std::string fault_of_characters(std::string_view text) {
     });
     if (control != text.end())
         return fmt::format("must not contain a control character ({})", spell(*control));
-    return text.find(utf8_mark) == std::string_view::npos
-               ? ""
-               : "must not contain a byte order mark (BOM), which is invisible";
+    return text.contains(utf8_mark) ? "must not contain a byte order mark (BOM), which is invisible"
+                                    : "";
 }
 
 std::string fault_of_size(std::string_view text) {

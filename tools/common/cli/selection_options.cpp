@@ -84,7 +84,7 @@ void report_missing_ids(reporter& log, std::string_view tasks, const std::vector
 void report_no_match(reporter& log, std::string_view tasks, const task_selection& selection) {
     const bool may_be_regex =
         selection.body_pattern.find_first_of("[(|+?\\") != std::string::npos ||
-        selection.body_pattern.find(".*") != std::string::npos;
+        selection.body_pattern.contains(".*");
     log.warning(fmt::format("no {} matches the selection{}", tasks,
                             may_be_regex ? "; --match knows only *, ^ and $" : ""));
 }

@@ -256,7 +256,7 @@ std::string parse_reconnect(const std::string& text, reconnect_choice& out) {
 }
 
 std::string read_url_file(const std::string& path, const std::string& option) {
-    if (path.find("://") != std::string::npos)
+    if (path.contains("://"))
         throw usage_error(option + " needs a file that holds the URL");
     const std::string content = read_text_file(option.c_str(), path);
     std::string line(trimmed(std::string_view{content}.substr(0, content.find('\n'))));

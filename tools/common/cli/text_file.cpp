@@ -32,7 +32,7 @@ std::string read_text_file(const char* option, const std::string& path, std::siz
     if (const std::error_code fault = read_file(path, size_max, content))
         throw usage_error(fmt::format("{}: cannot read {}: {}", option, path, fault.message()),
                           exit_code::no_input);
-    if (has_utf16_mark(content) || content.find('\0') != std::string::npos)
+    if (has_utf16_mark(content) || content.contains('\0'))
         throw usage_error(fmt::format(
             "{}: {} is in UTF-16 or contains a NUL byte; save it as UTF-8", option, path));
     if (content.starts_with(utf8_mark))

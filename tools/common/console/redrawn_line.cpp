@@ -25,7 +25,7 @@ void redrawn_line::share_terminal_with(output& other) {
 }
 
 void redrawn_line::follow_cursor(std::string_view bytes) {
-    const bool is_same_line = bytes.find('\n') == std::string_view::npos;
+    const bool is_same_line = !bytes.contains('\n');
     is_displaced_ = is_lent_ && ((is_displaced_ && is_same_line) || ends_in_redrawn_line(bytes));
     is_mid_line_ = !bytes.ends_with('\n');
 }

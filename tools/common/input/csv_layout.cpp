@@ -202,9 +202,9 @@ class layout_finder {
                    joins_complete_rows(row.source, '\t', table.front().cells.size());
         };
         const auto shows_quoting = [&](const sample_row& row) {
-            return !is_doubtful(row) && (row.next_line > row.line + 1 ||
-                                         row.source.find(R"(""")") != std::string_view::npos ||
-                                         (&row == table.data() && row.source.starts_with('"')));
+            return !is_doubtful(row) &&
+                   (row.next_line > row.line + 1 || row.source.contains(R"(""")") ||
+                    (&row == table.data() && row.source.starts_with('"')));
         };
         layout_.may_lack_quoting = std::ranges::none_of(table, shows_quoting);
         const auto found = std::ranges::find_if(table, is_doubtful);
@@ -215,7 +215,7 @@ class layout_finder {
                                  : "a cell starts with a quote, but is not a quoted cell"),
                  std::string(quoting_remedy));
         const auto quoted = std::ranges::find_if(table, [](const sample_row& row) {
-            return row.source.starts_with('"') || row.source.find("\t\"") != std::string_view::npos;
+            return row.source.starts_with('"') || row.source.contains("\t\"");
         });
         const auto bare = std::ranges::find_if(table, has_bare_quote);
         if (layout_.may_lack_quoting && quoted != table.end() && bare != table.end())

@@ -29,14 +29,13 @@ bool is_letter(char each) {
 
 bool is_name(std::string_view cell) {
     const auto is_allowed = [](char each) {
-        return is_letter(each) ||
-               std::string_view("0123456789 -()").find(each) != std::string_view::npos;
+        return is_letter(each) || std::string_view("0123456789 -()").contains(each);
     };
     return !cell.empty() && is_letter(cell.front()) && std::ranges::all_of(cell, is_allowed);
 }
 
 bool has_several_words(const sample_row& row) {
-    return row.cells.front().find(' ') != std::string::npos;
+    return row.cells.front().contains(' ');
 }
 
 std::size_t width_of(std::span<const std::string> cells) {
@@ -53,7 +52,7 @@ bool is_address(std::string_view cell) {
     const std::size_t offset = cell.find('@', 1);
     return (offset != std::string_view::npos && offset + 1 < cell.size() &&
             is_letter(cell[offset + 1])) ||
-           cell.starts_with("www.") || cell.find("://") != std::string_view::npos;
+           cell.starts_with("www.") || cell.contains("://");
 }
 
 /// True if `cell` looks like a file path. Cells such as `km/h` and `user.id` count as column names,
@@ -323,11 +322,8 @@ bool starts_with_spread_title(std::span<const sample_row> rows) {
 }
 
 bool has_bare_quote(const sample_row& row) {
-    const auto has_quote = [](const std::string& cell) {
-        return cell.find('"') != std::string::npos;
-    };
-    return row.source.find(R"("")") == std::string_view::npos &&
-           std::ranges::any_of(row.cells, has_quote);
+    const auto has_quote = [](const std::string& cell) { return cell.contains('"'); };
+    return !row.source.contains(R"("")") && std::ranges::any_of(row.cells, has_quote);
 }
 
 bool has_row_names(std::span<const sample_row> rows) {

@@ -148,7 +148,7 @@ void csv_scanner::end_cell() {
     if (place_ == place::after_quote) {
         row_.has_needless_quotes =
             row_.has_needless_quotes || cell.find_first_of("\t\r\n\",;") == std::string::npos;
-    } else if (place_ == place::padded_closed && cell.find('"') != std::string::npos) {
+    } else if (place_ == place::padded_closed && cell.contains('"')) {
         if (auto value = unquote_padded(cell))
             cell = *std::move(value);
         else if (std::ranges::count(cell, dialect_.separator.value_or('\n')) > 0)
@@ -163,7 +163,7 @@ void csv_scanner::end_padded_quote() {
     std::string& cell = row_.cells.back();
     const std::size_t end = std::min(cell.find(dialect_.separator.value_or('\n')), cell.size());
     const std::string rest = cell.substr(end);
-    if (has_quoted_cells_ || rest.find('"') != std::string::npos) {
+    if (has_quoted_cells_ || rest.contains('"')) {
         row_.fault = doubtful_padded_quote;
         return;
     }

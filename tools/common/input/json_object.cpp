@@ -41,7 +41,7 @@ struct watched_iterator {
 };
 
 bool precedes_value(char each) {
-    return std::string_view(": \t\r\n").find(each) != std::string_view::npos;
+    return std::string_view(": \t\r\n").contains(each);
 }
 
 /// A handler for the events of nlohmann::json::sax_parse(). Each returns false to stop it.
@@ -121,7 +121,7 @@ class object_splitter {
     bool parse_error(std::size_t count, const std::string& /*token*/,
                      const nlohmann::json::exception& why) {
         std::string text = explain_json_error(why);
-        if (frame_max_ && text.find("end of input") != std::string::npos)
+        if (frame_max_ && text.contains("end of input"))
             text += "; each object needs one line, as `jq -c` writes it";
         fault_ = {count - 1, std::move(text)};
         return false;

@@ -19,7 +19,7 @@ constexpr std::size_t leading_null_count_max = 10'000;
 constexpr std::size_t escape_size_max = 6; // an escape of six bytes can stand for one byte
 
 bool is_one_of(char each, std::string_view set) {
-    return set.find(each) != std::string_view::npos;
+    return set.contains(each);
 }
 
 /// Returns "" if `source` is one JSON value.
@@ -264,8 +264,8 @@ void json_record_reader::add_value(std::string fault, record_batch& out) {
     else
         lines_ += text;
     lines_ += '\n';
-    may_wrap_array_ = added.fault.empty() && number_ == 1 && array_line_ == 0 &&
-                      compact_.find("\":[{") != std::string::npos;
+    may_wrap_array_ =
+        added.fault.empty() && number_ == 1 && array_line_ == 0 && compact_.contains("\":[{");
     if (added.fault.empty()) {
         added.body = bodies_.emplace_back(compact_.starts_with('"')
                                               ? nlohmann::json::parse(compact_).get<std::string>()

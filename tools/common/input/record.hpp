@@ -53,7 +53,7 @@ inline constexpr std::string_view nul_remedy =
 
 /// Returns the fault of a record whose source contains a NUL byte, or else "".
 inline std::string check_nul(std::string_view source) {
-    if (source.find('\0') == std::string_view::npos)
+    if (!source.contains('\0'))
         return {};
     return std::string(nul_problem).append("; ").append(nul_remedy);
 }

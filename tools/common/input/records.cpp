@@ -140,7 +140,7 @@ std::optional<input_fault> record_splitter::check_text() const {
     const std::size_t line_end = std::min(buffer_.find('\n', scanned_), buffer_.size());
     if (buffer_.find('\0', scanned_) <= line_end + 1)
         return describe_nul();
-    const bool is_one_line = finished_ && buffer_.find('\n') == std::string::npos;
+    const bool is_one_line = finished_ && !buffer_.contains('\n');
     if (const std::size_t at = is_one_line ? buffer_.find('\r') : std::string::npos;
         at != std::string::npos && at + 1 < buffer_.size())
         return input_fault{"the lines of stdin end in CR alone", remedy(R"(tr '\r' '\n')")};
@@ -148,7 +148,7 @@ std::optional<input_fault> record_splitter::check_text() const {
 }
 
 std::string_view line_warning(std::string_view line) {
-    if (line.find('\r') != std::string_view::npos)
+    if (line.contains('\r'))
         return R"(contains a carriage return; use -d '\r' if tasks end in CR, or -d '\n' if the )"
                R"(byte is intended)";
     return {};

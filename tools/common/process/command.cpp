@@ -18,7 +18,7 @@ bool is_lasting(int error) {
 std::vector<std::string> paths_of(const std::vector<std::string>& argv,
                                   const std::vector<std::string>& environment) {
     const std::string program = argv.empty() ? std::string() : argv.front();
-    if (program.empty() || program.find('/') != std::string::npos)
+    if (program.empty() || program.contains('/'))
         return {program};
     constexpr std::string_view prefix = "PATH=";
     std::string_view search = "/usr/local/bin:/usr/bin:/bin";

@@ -39,7 +39,7 @@ std::string node_error_in(const std::vector<std::string>& lines) {
         if (previous.empty() && fits_glob(lines[index], "[! ]*"))
             paragraph_start = lines[index];
         if (index >= 3 && fits_glob(lines[index - 3], "[! ]*:*[0-9]") &&
-            lines[index - 3].find(": ") == std::string::npos &&
+            !lines[index - 3].contains(": ") &&
             previous.find_first_not_of(" \t^") == std::string::npos)
             after_source = lines[lines[index].empty() ? index + 1 : index];
     }

@@ -13,7 +13,7 @@ void line_merger::feed(const source_ptr& from, std::string_view bytes) {
         return next_turn();
     }
     from->held_ += bytes;
-    if (from->held_.size() > held_max || bytes.find('\n') != std::string_view::npos)
+    if (from->held_.size() > held_max || bytes.contains('\n'))
         await_turn(from);
 }
 
@@ -21,7 +21,7 @@ void line_merger::feed(const source_ptr& from, std::string_view bytes) {
 void line_merger::pass_on(const source_ptr& from, std::string_view bytes) {
     const bool is_redrawn = passes_redraws_ && ends_in_redrawn_line(bytes);
     // find() uses memchr, whereas rfind() would compare each byte of a long line in turn.
-    const bool is_complete = !is_redrawn && bytes.find('\n') != std::string_view::npos;
+    const bool is_complete = !is_redrawn && bytes.contains('\n');
     if (!is_complete && !is_redrawn && long_ != from &&
         from->held_.size() + bytes.size() <= held_max) {
         from->held_ += bytes;

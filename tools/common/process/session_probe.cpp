@@ -56,8 +56,7 @@ bool may_poll(long call, const std::string& first_descriptor_info, const std::st
     const std::uint64_t inode = std::strtoull(&pipe[pipe.find('[') + 1], nullptr, 10);
     return is_poll ||
            (is_epoll &&
-            read_proc_file(first_descriptor_info).find(fmt::format(" ino:{:x} ", inode)) !=
-                std::string::npos);
+            read_proc_file(first_descriptor_info).contains(fmt::format(" ino:{:x} ", inode)));
 }
 
 /// Source: proc(5), /proc/pid/syscall: "running", or the number and the arguments of the call.

@@ -91,7 +91,7 @@ std::vector<std::size_t> find_shell_lines(const std::vector<std::string>& argv) 
             if (option.starts_with("--")) {
                 operand += option == "--rcfile" || option == "--init-file" ? 1U : 0U;
             } else {
-                takes_line = takes_line || option.find('c') != std::string::npos;
+                takes_line = takes_line || option.contains('c');
                 operand += option.find_first_of("oO") != std::string::npos ? 1U : 0U;
             }
         }

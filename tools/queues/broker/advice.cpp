@@ -245,7 +245,7 @@ advice on_tls_code(errc code, std::string_view text, const advice_context& conte
 advice on_our_code(errc code, std::string_view text, const advice_context& context) {
     switch (code) {
     case errc::login_refused:
-        if (text.find("initial_frame_max") != std::string_view::npos)
+        if (text.contains("initial_frame_max"))
             return {
                 fmt::format(
                     "{} closed the connection during the login; the credentials may be too long",

@@ -47,10 +47,6 @@ constexpr auto known_texts = std::to_array<known_text>({
     {reply_code::not_allowed, "", "not found", refusal_kind::no_vhost},
 });
 
-bool contains(std::string_view text, std::string_view part) {
-    return text.find(part) != std::string_view::npos;
-}
-
 /// Strips the name of the reply code: "NOT_FOUND - no queue 'q'" -> "no queue 'q'".
 std::string_view without_code_name(std::string_view text) {
     const std::size_t dash = text.find(" - ");
@@ -90,10 +86,10 @@ std::string_view refused_right(std::string_view words, method_id method) {
         if (words.starts_with(right))
             return right;
     if (method == spec::queue::bind::id) // rabbit_channel.erl, binding_action
-        return contains(words, "access to queue '") ? "write" : "read";
+        return words.contains("access to queue '") ? "write" : "read";
     if (method == spec::exchange::declare::id || method == spec::exchange::delete_::id)
         return "configure";
-    if (contains(words, "exchange '"))
+    if (words.contains("exchange '"))
         return "write";
     return method == spec::queue::declare::id ? "configure" : "read";
 }
@@ -104,7 +100,7 @@ refusal_kind classify(const close_reason& reason) {
         return refusal_kind::no_queue;
     const std::string_view words = without_code_name(reason.text);
     for (const known_text& each : known_texts)
-        if (reason.code == each.code && words.starts_with(each.start) && contains(words, each.part))
+        if (reason.code == each.code && words.starts_with(each.start) && words.contains(each.part))
             return each.kind;
     return proto::is_away_answer(reason) ? refusal_kind::node_down : refusal_kind::unknown;
 }
@@ -140,7 +136,7 @@ refusal_details parse_refusal(const close_reason& reason) {
         result.name = name_between(words, "on node '", "' has reached");
         result.owner = name_between(words, "for user '", "' has reached");
         result.limit =
-            number_after(words, contains(words, "limit of (") ? "limit of (" : "limit of ");
+            number_after(words, words.contains("limit of (") ? "limit of (" : "limit of ");
         break;
     case refusal_kind::ack_timeout:
         result.limit = number_after(words, "Timeout value used: ");
@@ -199,8 +195,8 @@ bool names_another_queue(const error& fault, const std::string& own_queue) {
     if (fault.code() != reply_code::internal_error || fault.reason() == nullptr)
         return false;
     const std::string& text = fault.reason()->text;
-    return text.find("queue '") != std::string::npos &&
-           text.find(("'" + own_queue + "'").substr(0, compared_size_max)) == std::string::npos;
+    return text.contains("queue '") &&
+           !text.contains(("'" + own_queue + "'").substr(0, compared_size_max));
 }
 
 bool is_channel_error(const error& fault) {
@@ -212,8 +208,7 @@ bool is_channel_error(const error& fault) {
 }
 
 std::optional<std::uint64_t> refused_size(std::string_view text) {
-    return text.find("larger than") != std::string_view::npos ? number_after(text, "message size ")
-                                                              : std::nullopt;
+    return text.contains("larger than") ? number_after(text, "message size ") : std::nullopt;
 }
 
 bool is_message_refused(const publish_outcome& outcome) {

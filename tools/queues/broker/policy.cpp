@@ -9,7 +9,7 @@ namespace taskwire::tools {
 std::string quoted_for_pattern(std::string_view text) {
     std::string result;
     for (const char c : text) {
-        if (std::string_view(R"(\^$.|?*+()[]{})").find(c) != std::string_view::npos)
+        if (std::string_view(R"(\^$.|?*+()[]{})").contains(c))
             result += '\\';
         result += c;
     }

@@ -55,8 +55,7 @@ run_marks::origin run_marks::origin_of(table_view headers) const {
         return origin::kept;
     if (marks.starts_with(retried_))
         return origin::retried;
-    const bool has_ours = marks.find(kept_) != std::string_view::npos ||
-                          marks.find(retried_) != std::string_view::npos;
+    const bool has_ours = marks.contains(kept_) || marks.contains(retried_);
     return has_ours ? origin::recopied : origin::unseen;
 }
 

@@ -43,7 +43,7 @@ api_error status_error(const api_address& address, const http_response& response
     const std::string& user = address.connection.protocol.credentials.user;
     const std::string& vhost = address.connection.protocol.virtual_host;
     const std::string status = fmt::format("HTTP status {}", response.status);
-    if (response.body.find("Not management user") != std::string::npos)
+    if (response.body.contains("Not management user"))
         return error_at(address, fmt::format("user '{}' lacks the tag 'management'", user),
                         "rabbitmqctl set_user_tags " + shell_operands({user, "management"}),
                         exit_code::no_permission);

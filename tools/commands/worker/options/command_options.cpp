@@ -61,7 +61,7 @@ bool curl_reads_stdin(const std::string& text) {
         const bool is_upload =
             option == "--upload-file" || (option.starts_with('-') && option.ends_with('T'));
         return (is_upload && (value == "-" || value == ".")) || value == "-T-" ||
-               value.find("@-") != std::string::npos || value.find("=<-") != std::string::npos;
+               value.contains("@-") || value.contains("=<-");
     };
     return std::ranges::adjacent_find(words, names_stdin) != words.end();
 }
@@ -70,10 +70,10 @@ bool curl_reads_stdin(const std::string& text) {
 bool ffmpeg_reads_keys(const std::string& text) {
     const std::vector<std::string> words = words_from("ffmpeg", text);
     const auto names_stdin = [](const std::string& option, const std::string& input) {
-        return option == "-i" && (input == "-" || input.find("/dev/stdin") != std::string::npos ||
-                                  input.find("pipe:") != std::string::npos);
+        return option == "-i" &&
+               (input == "-" || input.contains("/dev/stdin") || input.contains("pipe:"));
     };
-    return text.find('<') == std::string::npos && std::ranges::count(words, "-i") > 0 &&
+    return !text.contains('<') && std::ranges::count(words, "-i") > 0 &&
            std::ranges::count(words, "-nostdin") == 0 &&
            std::ranges::adjacent_find(words, names_stdin) == words.end();
 }
@@ -91,7 +91,7 @@ void choose_stdin(const raw_options& raw, worker_options& options) {
             throw usage_error(
                 "--batch with --no-stdin needs {file}, or the command would not get the bodies");
     } else if (passes_body(options.command, options.body_placeholder)) {
-        if (text.find("/dev/stdin") != std::string::npos || curl_reads_stdin(text))
+        if (text.contains("/dev/stdin") || curl_reads_stdin(text))
             throw usage_error("the command's stdin would be empty, because the body is in an "
                               "argument; add --stdin before the command");
         options.input = stdin_source::unreadable;
@@ -116,7 +116,7 @@ void refuse_late_options(const std::vector<std::string>& arguments, const comman
         const std::string name = word->substr(0, word->find('='));
         const option* const row = table.find(name);
         const bool is_late = row != nullptr && !line.typed.contains(name) &&
-                             distinctive_options.find(' ' + name + ' ') != std::string_view::npos;
+                             distinctive_options.contains(' ' + name + ' ');
         (is_late ? late : command).push_back(*word);
         if (is_late && name == *word && !row->is_flag() && word + 1 < dashes)
             late.push_back(*++word);

@@ -50,7 +50,7 @@ std::vector<std::size_t> find_positions(const std::vector<std::string>& argv, st
             const char letter = option_with_value(argv[next++], program);
             if (letter == '\0' || next == argv.size())
                 continue;
-            if (program.code_options.find(letter) != std::string_view::npos)
+            if (program.code_options.contains(letter))
                 positions.push_back(next);
             ++next;
         }

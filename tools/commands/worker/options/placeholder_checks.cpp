@@ -30,7 +30,7 @@ constexpr std::string_view body_assignment = "body=$(cat /dev/stdin); ";
 equivalents used_in(std::string_view text, equivalents candidates) {
     std::erase_if(candidates, [text](const equivalent& each) {
         return !has_placeholder(text, each.placeholder) ||
-               text.find('{' + each.placeholder + '}') != std::string_view::npos;
+               text.contains('{' + each.placeholder + '}');
     });
     return candidates;
 }
@@ -174,8 +174,7 @@ void refuse_text_in_shell_line(std::size_t position, const worker_options& optio
 void refuse_body_as_shell_name(std::size_t position, const worker_options& options) {
     std::vector<std::string> command = options.command;
     const std::string& line = command[position];
-    if (position + 1 == command.size() || line.find("$0") != std::string::npos ||
-        line.find("${0") != std::string::npos ||
+    if (position + 1 == command.size() || line.contains("$0") || line.contains("${0") ||
         !passes_body({"sh", command[position + 1]}, options.body_placeholder))
         return;
     command.insert(command.begin() + static_cast<std::ptrdiff_t>(position) + 1, "sh");
@@ -245,7 +244,7 @@ void check_shell_placeholders(const std::string& line, const worker_options& opt
     if (found.empty())
         return;
     std::string corrected = corrected_line(line, found);
-    const bool has_body = corrected.find("${body") != std::string::npos;
+    const bool has_body = corrected.contains("${body");
     const bool lacks_fields = !options.reads_fields && !find_required_variables(corrected).empty();
     if (!can_correct(line))
         corrected = fmt::format(R"(… "{}" …)", found.front().expansion);

@@ -15,7 +15,7 @@ void check_fields(const worker_options& options) {
         throw usage_error(
             "--fields cannot be combined with --stay-open, whose child reads each body itself");
     for (const std::string& each : options.command)
-        if (each.starts_with("{.") && each.find('}') == std::string::npos)
+        if (each.starts_with("{.") && !each.contains('}'))
             throw usage_error(fmt::format(
                 "'{}' lacks its closing brace; put a name with spaces in quotes", each));
 }

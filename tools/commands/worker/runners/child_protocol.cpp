@@ -57,7 +57,7 @@ std::string make_ticket(std::mt19937_64& random) {
 std::optional<run_result> check_fitness(const delivery& task, const worker_options& options) {
     if (auto unreadable = check_headers(task))
         return unreadable;
-    if (options.writes_json || task.body().find(options.terminator()) == std::string_view::npos)
+    if (options.writes_json || !task.body().contains(options.terminator()))
         return std::nullopt;
     return run_result{.status = scheduling::run_status::failed,
                       .error = fmt::format("unfit as a request: the body contains {}, which would "

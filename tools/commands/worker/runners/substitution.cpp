@@ -38,7 +38,7 @@ std::string substitute_argument(std::string_view argument,
             out += argument[position++];
             continue;
         }
-        if (found->text.find('\0') != std::string_view::npos)
+        if (found->text.contains('\0'))
             return "the body contains NUL, which no argument can; use stdin or {file}";
         if (out.size() + found->text.size() > argument_size_max) {
             return fmt::format("the body has {} and makes an argument longer than the system's "

@@ -52,7 +52,7 @@ std::string seconds_text(std::chrono::milliseconds duration) {
 class variable_list {
   public:
     void add(std::string_view name, std::string_view value) {
-        if (value.find('\0') == std::string_view::npos)
+        if (!value.contains('\0'))
             variables_.push_back(fmt::format("{}={}", name, value));
     }
     void add(std::string_view name, std::uint64_t value) { add(name, std::to_string(value)); }
@@ -80,7 +80,7 @@ std::vector<scalar_header> scalar_headers_of(const task_info& task) {
     for (const auto& [name, value] : task.headers) {
         auto text = scalar_text(value);
         if (!name.empty() && text && text->size() <= header_value_size_max &&
-            text->find('\0') == std::string::npos && names.insert(name).second) {
+            !text->contains('\0') && names.insert(name).second) {
             result.push_back({name, variable_name(header_prefix, name), std::move(*text)});
         }
     }

@@ -75,9 +75,9 @@ std::string describe_missing(const json_object& object, std::string_view name) {
 
 /// Returns why the text cannot be passed as an argument or a variable, or "" if it can.
 std::string check_value(std::string_view name, std::string_view text) {
-    const char* const problem = text.find('\0') != std::string_view::npos ? "contains NUL"
-                                : text.size() > field_size_max            ? "is larger than 100 KiB"
-                                                                          : nullptr;
+    const char* const problem = text.contains('\0')            ? "contains NUL"
+                                : text.size() > field_size_max ? "is larger than 100 KiB"
+                                                               : nullptr;
     return problem == nullptr ? ""
                               : fmt::format("field '{}' {}, so the command must read it from stdin",
                                             name.substr(0, shown_field_name_size), problem);
