@@ -150,7 +150,8 @@ build_of() { # build_of LABEL
     case $1:${TASKWIRE_TEST_LONG:-} in
     fast:* | default:*) echo unoptimised ;;
     asan:* | tsan:*) echo "$1" ;;
-    release:* | chaos:* | *:1) echo optimised ;;
+    release:*) echo packaged ;;
+    chaos:* | *:1) echo optimised ;;
     *) echo unoptimised ;;
     esac
 }
@@ -235,7 +236,7 @@ labels_in() { # labels_in BUILD
 }
 
 run_groups() {
-    local build labels later_builds=(tsan optimised asan)
+    local build labels later_builds=(tsan optimised packaged asan)
     # The suites of the first build leave a third of the CPU time idle, which the later builds use.
     if [[ $(labels_in unoptimised) && ! $sanitizer$reruns_failed${ctest_options[*]} ]]; then
         for build in "${later_builds[@]}"; do
@@ -262,7 +263,7 @@ run_single_test() { # run_single_test TEST [CASE]
     "$root/tests/support/packages.sh" build fast-tests test-libraries
     configure_tests "$configured"
     if ! label=$("${script[@]}" label "$root/$(folder_of "$configured")" "$1" '' 2>/dev/null); then
-        configured=optimised # benchmark guards and packages exist only there
+        configured=packaged # benchmark guards and packages exist only there
         configure_tests "$configured"
         label=$("${script[@]}" label "$root/$(folder_of "$configured")" "$1" '')
     fi

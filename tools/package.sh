@@ -4,9 +4,10 @@ set -euo pipefail
 
 root=$(cd "$(dirname "$0")/.." && pwd)
 . "$root/tests/support/steps.sh"
+. "$root/tests/support/builds.sh"
 out=$root/build/packages
 log=$root/build/package.log
-site=$root/build/release/html
+site=$root/build/native/html
 
 usage() {
     cat <<'END'
@@ -24,9 +25,10 @@ END
 }
 
 pack_native() {
-    local build=$root/build/release
+    local build=$root/build/native
     step build
-    quietly "$log" cmake -S "$root" --preset release
+    quietly "$log" cmake -S "$root" --preset release -B "$build" \
+        -DCMAKE_CXX_COMPILER="$debian_compiler"
     quietly "$log" cmake --build "$build"
     quietly "$log" cmake --build "$build" --target docs
     quietly "$log" cpack --config "$build/CPackConfig.cmake" -B "$out"

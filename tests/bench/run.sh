@@ -1,19 +1,19 @@
 #!/usr/bin/env bash
-# Builds the benchmarks with optimisation, and prints the tables of README.md.
+# Builds the benchmarks like the packages, and prints the tables of README.md.
 set -euo pipefail
 
 root=$(cd "$(dirname "$0")/../.." && pwd)
 . "$root/tests/support/steps.sh"
 . "$root/tests/support/builds.sh"
 bench=$root/tests/bench
-build=$root/$(folder_of optimised)
+build=$root/$(folder_of packaged)
 
 step packages
 "$root/tests/support/packages.sh" build extra-tests peers
 step_done "everything is installed"
 step build
-configure optimised -DTASKWIRE_EXTRA_TESTS=ON
-compile optimised taskwire-cli taskwire_bench_{blocking,client,loop,rabbitmqc,sink}
+configure packaged -DTASKWIRE_EXTRA_TESTS=ON
+compile packaged taskwire-cli taskwire_bench_{blocking,client,loop,rabbitmqc,sink}
 quietly "$build/build.log" ctest --test-dir "$build" -R '^broker-install@4.3$'
 step_done "${build#"$root"/}"
 
