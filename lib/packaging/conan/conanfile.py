@@ -32,7 +32,7 @@ class Taskwire(ConanFile):
         # The archive holds a part of Asio: another version is another package.
         self.requires("boost/[>=1.81]" if self.options.asio == "boost" else "asio/[>=1.22]",
                       transitive_headers=True, package_id_mode="patch_mode")
-        self.requires("openssl/[>=3 <4]")
+        self.requires("openssl/[>=3 <5]")
 
     def validate(self) -> None:
         check_min_cppstd(self, 20)
