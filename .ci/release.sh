@@ -100,11 +100,19 @@ require_unchanged_tree() {
         fail "the working tree differs from commit ${commit:0:8}; commit the changes, and start again"
 }
 
+require_version() { # require_version PROGRAM MINIMUM FOUND
+    printf '%s\n' "$2" "$3" | sort --version-sort --check=quiet ||
+        fail "a release is tested with $1 $2 or newer, but PATH has ${3:-none}; conda-forge has it"
+}
+
 check_preconditions() {
     require_unchanged_tree
     if ((EUID != 0)) || ! command -v micromamba >/dev/null; then
         fail "installing all RabbitMQ versions needs root and micromamba"
     fi
+    require_version GCC 16 "$(c++ -dumpfullversion)"
+    require_version CMake 4.4 "$(cmake --version | awk '{ print $3; exit }')"
+    require_version Node.js 26 "$(node -p process.versions.node)"
 }
 
 print_step() { printf '%-18s %s\n' "$1" "${*:2}"; }
