@@ -81,10 +81,11 @@ target_link_libraries(taskwire-cli PRIVATE taskwire::tools_main)
 
 # A script may start a tool for each task, and loading the shared C++ runtime takes a fifth of such
 # a run, so the runtime is linked statically. OpenSSL stays shared, for its security updates.
+# fmt's library loads the shared runtime, and GCC 16's crashes at startup beside a static copy.
 include(CheckLinkerFlag)
 set(own_runtime -static-libstdc++ -static-libgcc LINKER:--as-needed,--gc-sections)
 check_linker_flag(CXX "${own_runtime}" TASKWIRE_STATIC_RUNTIME)
-if(TASKWIRE_STATIC_RUNTIME AND NOT TASKWIRE_SANITIZE)
+if(TASKWIRE_STATIC_RUNTIME AND NOT TASKWIRE_SANITIZE AND NOT TASKWIRE_SHARED_FMT)
     target_link_options(taskwire-cli PRIVATE ${own_runtime})
 endif()
 

@@ -20,7 +20,7 @@ if [[ ! -x $folder/taskwire ]]; then
     {
         cmake -S "$folder/source" -B "$folder/build" -G Ninja -DCMAKE_BUILD_TYPE=Debug \
             -DCMAKE_CXX_FLAGS_DEBUG=-O1 -DTASKWIRE_BUILD_EXAMPLES=OFF -DTASKWIRE_SHARED_FMT=ON \
-            -DCMAKE_UNITY_BUILD=ON -DCMAKE_UNITY_BUILD_BATCH_SIZE=0 &&
+            -DTASKWIRE_STATIC_RUNTIME=OFF -DCMAKE_UNITY_BUILD=ON -DCMAKE_UNITY_BUILD_BATCH_SIZE=0 &&
             cmake --build "$folder/build" --target taskwire-cli
     } >"$folder/build.log" 2>&1 || fail "cannot build $1; see $folder/build.log"
     mv "$folder/build/tools/taskwire" "$folder/taskwire"
