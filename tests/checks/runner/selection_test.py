@@ -2,14 +2,15 @@
 import os
 import pathlib
 import shutil
-import signal
 import subprocess
 import sys
 import tempfile
+import time
 import unittest
 import uuid
 
 from harness import paths
+from harness.broker import own_broker
 from harness.process import spawn
 from harness.waiting import PATIENCE_S, until
 
@@ -17,11 +18,10 @@ CPP_FILE = paths.SOURCE / "tests/lib/uri_test.cpp"
 PYTHON_FILE = paths.SOURCE / "tests/tools/main/subcommands_and_help_test.py"
 
 
-def processes_with(text, file="environ"):
-    """The ids of the processes that have the text in this file of /proc."""
-    listing = subprocess.run(["grep", "-ls", text, *pathlib.Path("/proc").glob(f"[0-9]*/{file}")],
-                             capture_output=True, text=True).stdout
-    return {int(pathlib.Path(path).parent.name) for path in listing.split()}
+def processes_with(marker):
+    """The environment files of the processes that have inherited the marker."""
+    return subprocess.run(["grep", "-ls", marker, *pathlib.Path("/proc").glob("[0-9]*/environ")],
+                          capture_output=True).stdout.split()
 
 
 class SingleTest(unittest.TestCase):
@@ -65,12 +65,19 @@ class SingleTest(unittest.TestCase):
                        env={**os.environ, "MARKER": marker})
         next(line for line in runner.stdout if line.startswith("test_"))  # its own broker is running
         self.assertGreater(len(processes_with(marker)), 3)
-        [node] = processes_with(marker) & processes_with("taskwire_node", "cmdline")
-        os.kill(node, signal.SIGSTOP)  # as several of its cases do
         runner.terminate()
         runner.communicate(timeout=PATIENCE_S)
         self.assertEqual(runner.returncode, 143)
         until(lambda: not processes_with(marker), "the end of the test's processes")
+
+
+class PrivateBroker(unittest.TestCase):
+    def test_a_suspended_node_stops_without_a_timeout(self):
+        with own_broker() as node:
+            node.suspend()
+            start = time.monotonic()
+            node.do("stop")
+            self.assertLess(time.monotonic() - start, PATIENCE_S)
 
 
 if __name__ == "__main__":
