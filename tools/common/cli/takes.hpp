@@ -61,7 +61,7 @@ inline option_value texts(std::string name, std::vector<std::string>& out) {
 /// `Number` may be optional.
 template <class Number>
 option_value number(Number& out, number_range range = {}) {
-    const auto parse = [range](const std::string& typed, Number& to) {
+    const auto parse = [range](const std::string& typed, Number& to) -> std::string {
         std::uint64_t value = 0;
         std::string fault = parse_number(typed, range, value);
         if (fault.empty())
