@@ -35,6 +35,7 @@ descendants::descendants(const asio::any_io_executor& executor)
 }
 
 void descendants::stop() {
+    is_stopped_ = true; // cancel() misses a wait that has completed, but not yet run its handler
     changes_.cancel();
     unheard_.stop();
     job_control_.stop();
@@ -58,8 +59,8 @@ bool descendants::may_have_orphans() const {
 }
 
 void descendants::await_change() {
-    changes_.async_wait([this](const asio::error_code& stopped, int /*signal*/) {
-        if (!stopped) {
+    changes_.async_wait([this](const asio::error_code& cancelled, int /*signal*/) {
+        if (!cancelled && !is_stopped_) {
             notice_stopped();
             collect_orphans();
             await_change();

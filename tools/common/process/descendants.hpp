@@ -54,6 +54,7 @@ class descendants {
     unheard_output unheard_;
     asio::signal_set changes_;
     job_control job_control_;
+    bool is_stopped_ = false;
 };
 
 } // namespace taskwire::tools

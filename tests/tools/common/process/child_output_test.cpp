@@ -158,3 +158,14 @@ TEST_CASE("a process that is left behind may go on writing") {
     family->stop();
     context.run();
 }
+
+TEST_CASE("stop() ends the event loop although a SIGCHLD has just arrived") {
+    asio::io_context context;
+    descendants family(context.get_executor());
+    // One signal completes the waits of both sets, and the newer set's handler runs first.
+    asio::signal_set changes(context, SIGCHLD);
+    changes.async_wait([&family](const asio::error_code&, int) { family.stop(); });
+    REQUIRE(::raise(SIGCHLD) == 0);
+    context.run_for(seconds(20));
+    CHECK(context.stopped());
+}
