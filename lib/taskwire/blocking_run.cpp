@@ -131,9 +131,11 @@ class consumer::runner {
         return batch;
     }
 
+    /// Deliveries behind a failed one are left to the close, which returns all of them in order.
     std::vector<delivery> last_batch() {
-        return std::exchange(has_last_batch_, true) ? std::vector<delivery>{}
-                                                    : core().batches().take();
+        if (std::exchange(has_last_batch_, true) || failed().returned_at() == never)
+            return {};
+        return core().batches().take();
     }
 
     /// While a close is in progress, deliveries are still buffered that can no longer be settled.

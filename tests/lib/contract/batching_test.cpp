@@ -296,6 +296,25 @@ TEST_SUITE("contract") {
             {.size_max = 3, .wait_max = endless});
         CHECK(calls.await(1) == texts{"1 2"});
     }
+
+    TEST_CASE("a stop after a failed batch keeps the order of those behind it <blocking>") {
+        watched_queue rows;
+        rows.fill(rows.queue, {"0", "1", "2", "3", "4", "5"});
+        const blocking::client client{rows.program_options()};
+        const auto source = client.open_consumer(
+            rows.queue, {.prefetch_count = 6, .on_close = on_close::keep_order});
+        const auto deadline = std::chrono::steady_clock::now() + patience;
+        while (client.read_counters().delivered < 6)
+            REQUIRE(std::chrono::steady_clock::now() < deadline);
+        source.run_batches(
+            [&](std::span<const delivery>) {
+                client.request_stop();
+                throw std::runtime_error{"the database is down"};
+            },
+            {.size_max = 2, .wait_max = endless});
+        source.close();
+        CHECK(rows.take_all(rows.queue, 6) == texts{"0", "1", "2", "3", "4", "5"});
+    }
 }
 
 } // namespace
