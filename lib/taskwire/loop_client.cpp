@@ -49,6 +49,7 @@ loop_client::~loop_client() {
     if (state_->origin.is_inherited())
         return;
     const detail::cancellation_deferred uninterrupted;
+    state_->core.consumers().stop_handing_over();
     state_->loop.close();
     auto deadline = detail::deadline_after(state::shutdown_time_max);
     state_->shut_down(deadline);

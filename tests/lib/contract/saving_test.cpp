@@ -178,6 +178,26 @@ TEST_SUITE("contract") {
         }
     }
 
+    TEST_CASE("a delivery for which the destructor waits keeps its attempts <loop>") {
+        watched_queue jobs;
+        if (!jobs.broker.is_at_least_4_3())
+            return;
+        jobs.fill_with_dead_letters({"dead"});
+        jobs.fill(jobs.queue, {"seen", "unseen"});
+        {
+            loop_api program{jobs.program_options()};
+            program.declare(jobs.declaration());
+            program.consume(jobs.queue, {.prefetch_count = 1});
+            program.ack(next_of(program));
+            const auto last = next_of(program);
+            program.consumer_tag(); // a round trip, after which the consumer awaits a delivery
+            program.ack(last);
+        }
+        const auto unseen = take(jobs.client.open_consumer(jobs.queue));
+        CHECK(unseen.body() == "unseen");
+        CHECK(unseen.headers().get<int>("x-delivery-count").value_or(0) == 0);
+    }
+
     TEST_CASE_TEMPLATE("a dead letter's count does not end the saving", Api, asio_api, blocking_api,
                        loop_api) {
         watched_queue jobs;
