@@ -13,6 +13,11 @@ bool has_thrown(const history& past) {
     return std::ranges::count(past.events, event_kind::thrown, &event::kind) != 0;
 }
 
+bool is_arrival(const event& entry) {
+    return entry.kind == event_kind::delivered || entry.kind == event_kind::retried ||
+           entry.kind == event_kind::read;
+}
+
 bool splits_batch(const event& exception) {
     return exception.is_permanent || exception.is_redelivered || exception.attempt == 3;
 }
@@ -44,6 +49,8 @@ std::optional<finding> retries_pause(const plan& life, const history& past) {
             break;
         if (entry.kind == event_kind::thrown) {
             exceptions[entry.message] = entry;
+        } else if (!is_arrival(entry)) {
+            continue; // the program may also hold an earlier delivery of a stream's message
         } else if (const auto last = exceptions.extract(entry.message)) {
             const event& exception = last.mapped();
             const auto outcome = manual.fate_after(exception);
@@ -76,8 +83,7 @@ std::optional<finding> retries_follow_the_options(const plan& life, const histor
             (entry.kind == event_kind::resubscribing && life.queue.kind == queue_kind::stream);
         if (entry.kind == event_kind::thrown)
             fates[entry.message] = manual.fate_after(entry);
-        if (entry.kind != event_kind::delivered && entry.kind != event_kind::retried &&
-            entry.kind != event_kind::read)
+        if (!is_arrival(entry))
             continue;
         const auto last = fates.extract(entry.message);
         const bool is_retry_due = last && last.mapped() == fate::retried;
