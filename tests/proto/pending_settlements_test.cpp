@@ -341,3 +341,33 @@ TEST_CASE("unseen deliveries go back in one nack, behind the cancel and the seen
         .replay_once();
     consuming().pass(proto::commit_wait::commit_time).client(requeue(true)).replay_once();
 }
+
+TEST_CASE("a close awaits a consume-ok that is due, and then returns what that consumer has") {
+    bool closes_connection = false;
+    SUBCASE("of the channel") {}
+    SUBCASE("of the connection") {
+        closes_connection = true;
+    }
+    const auto closing = [closes_connection] {
+        auto talk = four();
+        talk.client([](world& w) { w.request(one, spec::basic::consume{.queue = "q"}); })
+            .expect("1 basic.consume queue=q")
+            .client([closes_connection](world& w) {
+                w.machine.requeue_unseen(one, 0, /*may_cancel=*/true, w.now);
+                closes_connection ? w.close() : w.close_channel(one);
+            })
+            .expect(flushing_cancel)
+            .expect("1 basic.nack multiple requeue")
+            .event("failed 1.1 #3 ...");
+        if (closes_connection)
+            talk.event("channel_closed 1.1 the connection is closed");
+        return talk;
+    };
+    closing()
+        .server(method(1, spec::basic::consume_ok{"d"}))
+        .expect("1 basic.cancel consumer_tag=d")
+        .expect("1 basic.nack multiple requeue")
+        .expect(channel_bye)
+        .replay_once();
+    closing().pass(999ms).pass(1ms).expect(channel_bye).replay_once();
+}

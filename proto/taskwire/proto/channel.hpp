@@ -119,6 +119,7 @@ class channel {
     bool recovering = false;  ///< basic.recover was sent, recover-ok is due
     bool reported = false;    ///< channel_closed was polled, the number is not free yet
     bool is_flushing = false; ///< it must close before the connection: see flush_channels
+    bool requeues_after_consume_ok = false; ///< see connection::requeue_unseen
     bool is_quorum_possible = true;
     close_barrier barrier = close_barrier::cancel;
     unconfirmed_publishes unconfirmed;

@@ -32,6 +32,9 @@ class commit_wait {
 
     /// The next answer is to a declaration of the program's, perhaps of another queue.
     void skip_answer() { check_at_ = never; }
+    /// The wait is for the consume-ok of a consumer whose deliveries must then go back.
+    void requeue_after_consume_ok() { requeues_after_consume_ok_ = true; }
+    bool requeues_after_consume_ok() const { return requeues_after_consume_ok_; }
     void limit(time_point deadline) { end_at_ = std::min(end_at_, deadline); }
     /// Returns the method to send when a check is due.
     spec::queue::declare begin_check(time_point now) {
@@ -58,6 +61,7 @@ class commit_wait {
     time_point end_at_;
     time_point checked_at_;
     bool is_checking_ = false;
+    bool requeues_after_consume_ok_ = false;
     growing_pause pause_{std::chrono::milliseconds{2}, std::chrono::milliseconds{100}};
 };
 

@@ -292,6 +292,7 @@ class connection {
 
     // connection_closing.cpp: our own closes
     void cancel_consumers(channel& where);
+    void write_cancel_no_wait(std::uint16_t number, std::string_view consumer_tag);
     void flush_settlements(channel& where);
     bool begin_commit_wait(channel& where);
     void advance_commit_waits();

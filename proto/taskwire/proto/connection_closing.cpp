@@ -38,13 +38,18 @@ bool connection::needs_commit_wait(channel_id where, time_point now) const {
 }
 
 /// The rejections count as failures, as the close would. The one basic.nack behind them does not,
-/// and with tag 0 it includes the deliveries that are still on their way.
-/// *Source*: RabbitMQ 4.3, rabbit_channel.erl, basic.nack and basic.reject.
+/// and with tag 0 it includes the deliveries that are still on their way. A consumer whose
+/// consume-ok is due gets its cancel and another nack only then: an earlier cancel can crash the
+/// broker's channel.
+/// *Source*: RabbitMQ 4.3, rabbit_channel.erl, basic.nack, basic.reject and cancel_consumer.
 void connection::requeue_unseen(channel_id where, std::uint64_t last_seen_tag, bool may_cancel,
                                 time_point now) {
     auto* const target = find_usable(where);
     if (target == nullptr || !target->is_quorum_possible ||
-        target->mode == channel_mode::transaction || target->awaits(spec::basic::consume::id))
+        target->mode == channel_mode::transaction)
+        return;
+    const bool is_subscribing = target->awaits(spec::basic::consume::id);
+    if (is_subscribing && !may_cancel)
         return;
     release_delayed_acks(*target);
     if (target->newest_consumer() && !may_cancel && !target->must_cancel_at_close())
@@ -61,6 +66,7 @@ void connection::requeue_unseen(channel_id where, std::uint64_t last_seen_tag, b
     // long enough.
     if (is_active && target->unacknowledged.last_opened() > unsettled_count)
         target->is_flushing = true;
+    target->requeues_after_consume_ok = is_subscribing;
     cancel_consumers(*target);
     const auto send_now = [&](const auto& method) {
         target->pending.on_settlement();
@@ -93,16 +99,19 @@ void connection::flush_settlements(channel& where) {
 /// False if the channel can close now. The wait leaves half of `close_timeout` for the close-ok.
 bool connection::begin_commit_wait(channel& where) {
     const auto now = deadlines_.now();
-    if (!needs_commit_wait(where.id, now) || where.awaits(spec::basic::consume::id))
+    if (!where.requeues_after_consume_ok &&
+        (!needs_commit_wait(where.id, now) || where.awaits(spec::basic::consume::id)))
         return false;
     const auto latest = now + std::min(commit_wait::commit_time, options_.close_timeout / 2);
     // While the channel's own consumer is subscribed, the queue's counts cannot show the commit.
-    const bool is_subscribed = where.newest_consumer().has_value();
-    if (is_subscribed && where.barrier == close_barrier::standby)
+    const bool is_subscribed = where.newest_consumer() || where.requeues_after_consume_ok;
+    if (where.newest_consumer() && where.barrier == close_barrier::standby)
         subscribe_as_standby(where);
     commit_wait wait{is_subscribed ? std::string{} : where.pending.queue(), now,
                      std::min(where.quiet_at(now), latest)};
     wait.limit(commit_wait_limit_);
+    if (where.requeues_after_consume_ok)
+        wait.requeue_after_consume_ok();
     if (where.awaits(spec::queue::declare::id))
         wait.skip_answer();
     commit_waits_.emplace(where.id.number, std::move(wait));
@@ -142,12 +151,17 @@ void connection::on_commit_wait_reply(std::uint16_t number, method_id method,
     const auto found = commit_waits_.find(number);
     if (found == commit_waits_.end())
         return;
-    if (method == spec::basic::consume_ok::id)
+    if (spec::basic::consume_ok consumer; method == consumer.id && decode(arguments, consumer)) {
+        if (found->second.requeues_after_consume_ok()) {
+            write_cancel_no_wait(number, consumer.consumer_tag);
+            write(number, spec::basic::nack{0, true, true});
+        }
         found->second.limit(deadlines_.now());
-    else if (spec::queue::declare_ok counts; method == counts.id && decode(arguments, counts))
+    } else if (spec::queue::declare_ok counts; method == counts.id && decode(arguments, counts)) {
         found->second.on_answer(counts, deadlines_.now());
-    else
+    } else {
         return;
+    }
     advance_commit_waits();
 }
 

@@ -139,14 +139,20 @@ void connection::hand_back(channel_id where, std::uint64_t delivery_tag) {
 
 void connection::cancel_no_wait(channel_id where, std::string_view consumer_tag) {
     channel* const target = find_usable(where);
-    encoded_method cancel = encode_method(spec::basic::cancel{.consumer_tag = consumer_tag});
-    if (target == nullptr || cancel.fault)
+    if (target == nullptr)
         return;
-    cancel.arguments.back() = 1; // the codec leaves this bit reserved
     release_delayed_acks(*target);
-    write_method(where.number, cancel.id, cancel.arguments);
+    write_cancel_no_wait(where.number, consumer_tag);
     target->note_cancel(consumer_tag);
     target->forget_consumer(consumer_tag);
+}
+
+void connection::write_cancel_no_wait(std::uint16_t number, std::string_view consumer_tag) {
+    encoded_method cancel = encode_method(spec::basic::cancel{.consumer_tag = consumer_tag});
+    if (cancel.fault)
+        return;
+    cancel.arguments.back() = 1; // the codec leaves this bit reserved
+    write_method(number, cancel.id, cancel.arguments);
 }
 
 bool connection::declare_no_wait(channel_id where, const spec::queue::declare& method) {

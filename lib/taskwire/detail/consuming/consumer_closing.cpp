@@ -79,7 +79,8 @@ consumer_ending consumer_core::ending() const {
     // Deliveries that are still on their way have probably failed as often as the last one. Before
     // the first, nothing shows that they have not.
     const auto is_last = [this](std::uint64_t tag) { return tag != 0 && tag == tags_.received; };
-    const bool expects_more = prefetches(2) || is_stale({channel_->id(), tags_.received});
+    const bool expects_more =
+        prefetches(2) || !replaced_tag_.empty() || is_stale({channel_->id(), tags_.received});
     const bool has_endangered_delivery = tags_.counted > tags_.seen || tags_.received == 0 ||
                                          (is_last(tags_.counted) && expects_more);
     const bool has_last_attempt = declared_.is_last_attempt(0) || tags_.last_attempt > tags_.seen ||
