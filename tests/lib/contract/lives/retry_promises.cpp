@@ -121,17 +121,21 @@ std::optional<finding> retries_keep_order(const plan& life, const history& past)
     const bool may_time_out = life.queue.timeout != timeout_source::none;
     if (may_time_out && (life.queue.source_limit || !manual.orders_retries()))
         return {};
-    std::map<std::uint64_t, int> failed; // by delivery tag
+    // A message keeps its place if it comes back after a timeout, under another tag.
+    std::map<int, std::uint64_t> first_tags;
+    std::map<std::uint64_t, int> failed; // by first delivery tag
     std::vector<int> overtaken;
     for (const auto& entry : past.events) {
         if (entry.kind == event_kind::disconnected ||
             (entry.kind == event_kind::stopping && !manual.orders_retries()))
             break;
-        if (entry.kind == event_kind::thrown && manual.fate_after(entry) == fate::retried)
-            failed[entry.id.delivery_tag] = entry.message;
-        else if (entry.is_call() && !failed.empty() &&
-                 failed.extract(failed.begin()).mapped() != entry.message)
+        if (entry.kind == event_kind::thrown && manual.fate_after(entry) == fate::retried) {
+            const auto first_tag = first_tags.try_emplace(entry.message, entry.id.delivery_tag);
+            failed[first_tag.first->second] = entry.message;
+        } else if (entry.is_call() && !failed.empty() &&
+                   failed.extract(failed.begin()).mapped() != entry.message) {
             overtaken.push_back(entry.message);
+        }
     }
     return finding{"no message overtakes one that is retried in place",
                    list_of("overtaking", overtaken),
