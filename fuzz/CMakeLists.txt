@@ -17,7 +17,7 @@ list(TRANSFORM record_readers PREPEND ${PROJECT_SOURCE_DIR}/tools/common/)
 set(crontab_parser commands/schedule/cron_expression.cpp commands/schedule/crontab.cpp
     commands/schedule/history.cpp commands/schedule/recurrence.cpp commands/schedule/zone.cpp
     common/cli/option_value.cpp common/encoding/text.cpp common/units/duration.cpp
-    common/units/number.cpp common/units/time_zone.cpp)
+    common/units/number.cpp common/units/time_point.cpp common/units/time_zone.cpp)
 list(TRANSFORM crontab_parser PREPEND ${PROJECT_SOURCE_DIR}/tools/)
 set(task_format ${PROJECT_SOURCE_DIR}/lib/taskwire/detail/task_format)
 list(APPEND crontab_parser ${task_format}/message_id.cpp ${task_format}/queue_plan.cpp)
@@ -46,8 +46,6 @@ foreach(name IN ITEMS table method frame_stream connection session uri http answ
     target_link_libraries(${target} PRIVATE taskwire_fuzz_support taskwire_build)
     if(name STREQUAL "records" AND TARGET taskwire::tools_input)
         target_link_libraries(${target} PRIVATE taskwire::tools_input)
-    elseif(name STREQUAL "records")
-        target_compile_definitions(${target} PRIVATE FMT_HEADER_ONLY)
     endif()
     if(name STREQUAL "crontab" AND TARGET taskwire::tools_schedule)
         target_link_libraries(${target} PRIVATE taskwire::tools_schedule)
@@ -55,7 +53,6 @@ foreach(name IN ITEMS table method frame_stream connection session uri http answ
         find_package(OpenSSL REQUIRED)
         target_sources(${target} PRIVATE ${crontab_parser})
         target_link_libraries(${target} PRIVATE OpenSSL::Crypto)
-        target_compile_definitions(${target} PRIVATE FMT_HEADER_ONLY)
         set_target_properties(${target} PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 0)
     endif()
     target_include_directories(${target} PRIVATE

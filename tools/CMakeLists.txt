@@ -20,20 +20,6 @@ if(NOT TASKWIRE_UTFCPP_INCLUDE_DIR)
         "or build only the library with -DTASKWIRE_BUILD_TOOLS=OFF.")
 endif()
 
-# By default only fmt's headers are used, because the name of its library changes with each release
-# of a distribution.
-option(TASKWIRE_SHARED_FMT "Link fmt's library, which shortens the build" OFF)
-add_library(taskwire_fmt INTERFACE)
-if(TASKWIRE_SHARED_FMT)
-    find_package(fmt REQUIRED)
-    target_link_libraries(taskwire_fmt INTERFACE fmt::fmt)
-else()
-    find_path(TASKWIRE_FMT_INCLUDE_DIR fmt/format.h REQUIRED
-        DOC "Folder of fmt's headers (Debian: libfmt-dev)")
-    target_include_directories(taskwire_fmt SYSTEM INTERFACE ${TASKWIRE_FMT_INCLUDE_DIR})
-    target_compile_definitions(taskwire_fmt INTERFACE FMT_HEADER_ONLY)
-endif()
-
 # The benchmarks measure the tools at -O2, and -O3 takes longer to compile.
 string(REPLACE -O3 -O2 CMAKE_CXX_FLAGS_RELEASE "${CMAKE_CXX_FLAGS_RELEASE}")
 # GCC 12 inlines only one of Asio's operators new and delete for coroutine frames, and then warns
@@ -63,7 +49,7 @@ target_include_directories(taskwire_tools_unity SYSTEM PRIVATE
     ${TASKWIRE_CLI11_INCLUDE_DIR} ${TASKWIRE_UTFCPP_INCLUDE_DIR})
 target_compile_definitions(taskwire_tools_unity PRIVATE TASKWIRE_VERSION="${PROJECT_VERSION}")
 target_link_libraries(taskwire_tools_unity PUBLIC
-    taskwire::client taskwire_build taskwire_fmt taskwire_http_parser nlohmann_json::nlohmann_json)
+    taskwire::client taskwire_build taskwire_http_parser nlohmann_json::nlohmann_json)
 
 # Programs link a folder as taskwire::tools_NAME, which in a unity build has all the others too.
 foreach(name IN LISTS folder_names)
@@ -81,11 +67,10 @@ target_link_libraries(taskwire-cli PRIVATE taskwire::tools_main)
 
 # A script may start a tool for each task, and loading the shared C++ runtime takes a fifth of such
 # a run, so the runtime is linked statically. OpenSSL stays shared, for its security updates.
-# fmt's library loads the shared runtime, and GCC 16's crashes at startup beside a static copy.
 include(CheckLinkerFlag)
 set(own_runtime -static-libstdc++ -static-libgcc LINKER:--as-needed,--gc-sections)
 check_linker_flag(CXX "${own_runtime}" TASKWIRE_STATIC_RUNTIME)
-if(TASKWIRE_STATIC_RUNTIME AND NOT TASKWIRE_SANITIZE AND NOT TASKWIRE_SHARED_FMT)
+if(TASKWIRE_STATIC_RUNTIME AND NOT TASKWIRE_SANITIZE)
     target_link_options(taskwire-cli PRIVATE ${own_runtime})
 endif()
 

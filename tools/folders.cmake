@@ -20,18 +20,17 @@ endfunction()
 
 # Each folder comes after those that it uses.
 taskwire_add_folder(common/units
-    SOURCES duration.cpp number.cpp size.cpp time_point.cpp time_zone.cpp
-    USES taskwire_fmt)
+    SOURCES duration.cpp number.cpp size.cpp time_point.cpp time_zone.cpp)
 taskwire_add_folder(common/encoding
     SOURCES base64.cpp json_text.cpp table_json.cpp text.cpp text_decoder.cpp
-    USES taskwire::client taskwire_fmt nlohmann_json::nlohmann_json OpenSSL::Crypto)
+    USES taskwire::client nlohmann_json::nlohmann_json OpenSSL::Crypto)
 target_include_directories(taskwire_tools_encoding SYSTEM PRIVATE ${TASKWIRE_UTFCPP_INCLUDE_DIR})
 taskwire_add_folder(common/task_format
     SOURCES roll_call.cpp task_line.cpp task_parser.cpp task_selection.cpp trace_context.cpp
     USES taskwire_tools_encoding)
 taskwire_add_folder(common/io
     SOURCES descriptor.cpp end_signals.cpp output.cpp
-    USES taskwire::client taskwire_fmt)
+    USES taskwire::client)
 taskwire_add_folder(common/console
     SOURCES duration_histogram.cpp full_screen.cpp journal.cpp log_histogram.cpp password_mask.cpp
         progress.cpp rate_meter.cpp redrawn_line.cpp repeat_filter.cpp reporter.cpp

@@ -15,6 +15,7 @@ commit=$(git -C "$root" rev-parse --quiet --verify "${1:?give a revision}^{commi
 folder=$root/build/releases/$commit
 if [[ ! -x $folder/taskwire ]]; then
     echo "building $1 in $folder" >&2
+    "$root/tests/support/packages.sh" -- libfmt-dev # releases up to 0.8.0 need it
     mkdir -p "$folder/source"
     git -C "$root" archive "$commit" | tar -x -C "$folder/source"
     {

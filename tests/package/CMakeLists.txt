@@ -24,7 +24,7 @@ endforeach()
 taskwire_add_test(package-site extra GROUP release
     COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/site_test.py)
 
-if(TASKWIRE_SANITIZE OR TASKWIRE_SHARED_FMT OR NOT TASKWIRE_BUILD_TOOLS)
+if(TASKWIRE_SANITIZE OR NOT TASKWIRE_BUILD_TOOLS)
     return() # these builds have no static program
 endif()
 add_custom_target(static_for_tests ALL DEPENDS static)

@@ -13,7 +13,7 @@ release_options=(-DCMAKE_BUILD_TYPE=RelWithDebInfo '-DCMAKE_CXX_FLAGS_RELWITHDEB
 # Packages are built by Debian's own compiler: a newer one's archives need a newer libstdc++.
 debian_compiler=/usr/bin/g++
 # All else aims at a short build.
-quick_options=(-DCMAKE_BUILD_TYPE=Debug -DTASKWIRE_SHARED_FMT=ON -DTASKWIRE_PRECOMPILE=ON
+quick_options=(-DCMAKE_BUILD_TYPE=Debug -DTASKWIRE_PRECOMPILE=ON
     -DCMAKE_EXE_LINKER_FLAGS=-fuse-ld=mold)
 
 # Without this setting ccache skips every source that uses a precompiled header.

@@ -34,7 +34,7 @@ node_packages() {
 packages_of() {
     case $1 in
     build)
-        echo g++ cmake ninja-build libasio-dev libssl-dev libcli11-dev libfmt-dev \
+        echo g++ cmake ninja-build libasio-dev libssl-dev libcli11-dev \
             libhttp-parser-dev libutfcpp-dev nlohmann-json3-dev
         ;;
     broker) echo rabbitmq-server ;;

@@ -16,7 +16,7 @@ taskwire_add_folder_test(common/cli common EXHAUSTIVE
     hide_urls_test.cpp mistakes_test.cpp program_test.cpp shared_options_test.cpp)
 taskwire_add_folder_test(common/console common
     duration_histogram_test.cpp log_histogram_test.cpp progress_test.cpp rate_meter_test.cpp
-    redrawn_line_test.cpp summary_test.cpp terminal_test.cpp)
+    redrawn_line_test.cpp summary_test.cpp terminal_test.cpp text_table_test.cpp)
 taskwire_add_folder_test(common/health common
     health_test.cpp)
 taskwire_add_folder_test(common/input common

@@ -3,12 +3,12 @@
 #include <common/cli/command_line.hpp>
 #include <common/cli/help.hpp>
 #include <common/cli/nearest_name.hpp>
+#include <common/encoding/text.hpp>
 #include <main/subcommands.hpp>
-
-#include <fmt/format.h>
 
 #include <algorithm>
 #include <cstdio>
+#include <format>
 
 namespace taskwire::tools::overview {
 
@@ -19,7 +19,7 @@ std::string render_overview() {
     std::vector<help_row> rows;
     for (const subcommand& each : subcommands())
         rows.push_back({each.name, each.table().help.summary});
-    return fmt::format("taskwire: {}\n\nUsage: taskwire {}\n{}\nRun 'taskwire SUBCOMMAND -h' for a "
+    return std::format("taskwire: {}\n\nUsage: taskwire {}\n{}\nRun 'taskwire SUBCOMMAND -h' for a "
                        "summary, or --help for all options.\n"
                        "'taskwire --version' prints the version.\n",
                        help.summary, help.usage.front(), render_rows("Subcommands", rows));
@@ -34,11 +34,11 @@ std::string render_overview() {
     for (const subcommand& each : subcommands())
         names.emplace_back(each.name);
     if (const std::string meant = nearest_name(word, names); !meant.empty())
-        throw usage_error(fmt::format("unknown subcommand '{}'; did you mean {}?", word, meant),
+        throw usage_error(std::format("unknown subcommand '{}'; did you mean {}?", word, meant),
                           is_surely_meant(word, meant) ? correction{word, {meant}} : correction{});
     const bool is_name = std::ranges::all_of(word, [](char c) { return c >= 'a' && c <= 'z'; });
-    throw usage_error(fmt::format("unknown subcommand{}; use one of {}",
-                                  is_name ? " '" + word + "'" : "", fmt::join(names, ", ")));
+    throw usage_error(std::format("unknown subcommand{}; use one of {}",
+                                  is_name ? " '" + word + "'" : "", joined(names, ", ")));
 }
 
 std::string answer(const std::vector<std::string>& arguments) {

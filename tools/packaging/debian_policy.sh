@@ -27,7 +27,7 @@ if [[ -d $stage/doc ]]; then
 fi
 
 if [[ -d $stage/tools ]]; then
-    document tools taskwire libasio-dev libcli11-dev libfmt-dev libhttp-parser-dev \
+    document tools taskwire libasio-dev libcli11-dev libhttp-parser-dev \
         libutfcpp-dev nlohmann-json3-dev libstdc++6
     gzip -9nr "$stage/tools/usr/share/man"
     mv "$stage"/tools/usr/share/zsh/{site-functions,vendor-completions}

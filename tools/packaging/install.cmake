@@ -10,13 +10,6 @@ install(FILES packaging/taskwire-worker@.service packaging/taskwire-schedule.ser
 install(PROGRAMS packaging/taskwire-generator DESTINATION lib/systemd/system-generators
     COMPONENT tools)
 
-if(TASKWIRE_SHARED_FMT)
-    add_custom_target(static VERBATIM
-        COMMAND ${CMAKE_COMMAND} -E echo "A static program needs -DTASKWIRE_SHARED_FMT=OFF."
-        COMMAND ${CMAKE_COMMAND} -E false)
-    return()
-endif()
-
 # The same program, linked once more into static/. It names the archives as files: the targets
 # would bring OpenSSL's shared libraries along.
 get_filename_component(openssl_folder ${OPENSSL_SSL_LIBRARY} DIRECTORY)

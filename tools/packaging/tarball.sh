@@ -10,7 +10,7 @@ trap 'rm -r "$stage"' EXIT
 cmake --build "$build" --target static
 cmake --install "$build" --component tools --prefix "$stage/$name"
 cp "$build"/tools/static/taskwire "$stage/$name/bin"
-"$(dirname "$0")/licences.sh" "$stage/$name/share/doc/taskwire" libasio-dev libcli11-dev libfmt-dev \
+"$(dirname "$0")/licences.sh" "$stage/$name/share/doc/taskwire" libasio-dev libcli11-dev \
     libhttp-parser-dev libutfcpp-dev nlohmann-json3-dev libssl-dev libc6 libstdc++6
 if (($# > 3)); then
     cp -r "$4" "$stage/$name/share/doc/taskwire/html"

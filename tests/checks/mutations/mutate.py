@@ -100,7 +100,7 @@ class Scratch:
             ["cmake", "-S", self.tree, "-B", self.build, "-G", "Ninja",
              "-DCMAKE_BUILD_TYPE=Debug", "-DCMAKE_CXX_FLAGS_DEBUG=-O0",
              "-DTASKWIRE_BUILD_TESTS=ON", "-DTASKWIRE_UNITY_TESTS=ON", "-DTASKWIRE_BUILD_TOOLS=ON",
-             "-DTASKWIRE_BUILD_EXAMPLES=OFF", "-DTASKWIRE_WERROR=OFF", "-DTASKWIRE_SHARED_FMT=ON",
+             "-DTASKWIRE_BUILD_EXAMPLES=OFF", "-DTASKWIRE_WERROR=OFF",
              "-DCMAKE_EXE_LINKER_FLAGS=-fuse-ld=mold"])
         if not good:
             raise CannotJudge(output)

@@ -5,12 +5,12 @@
 
 #include <asio/co_spawn.hpp>
 #include <asio/redirect_error.hpp>
-#include <fmt/format.h>
 
 #include <sys/resource.h>
 
 #include <algorithm>
 #include <csignal>
+#include <format>
 #include <limits>
 #include <utility>
 
@@ -132,7 +132,7 @@ asio::awaitable<void> bench::open() {
         throw;
     }
     co_await temporary.close();
-    says_.detail(fmt::format("queue '{}' at {} {}", load_.queue, product_, version_));
+    says_.detail(std::format("queue '{}' at {} {}", load_.queue, product_, version_));
     connect_options publishing = to_;
     publishing.on_blocked = [this](bool blocked, std::string_view reason) {
         on_blocked(blocked, reason);
@@ -251,7 +251,7 @@ asio::awaitable<void> bench::await_published(std::optional<clock::time_point> en
 /// The run goes on with what was published: that can still be measured.
 void bench::stop_stalled() {
     stalled_ = true;
-    says_.error(fmt::format("nothing was confirmed for {}",
+    says_.error(std::format("nothing was confirmed for {}",
                             format_duration(options_.confirm_timeout + grace)),
                 "the broker may have a memory or disk alarm; see rabbitmqctl status");
     halt_publishing(clock::now());

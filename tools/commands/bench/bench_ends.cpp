@@ -2,11 +2,10 @@
 
 #include <common/units/number.hpp>
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <cerrno>
 #include <cstdio>
+#include <format>
 #include <utility>
 
 /// Signals, the broker's notices, faults; and the end of a run.
@@ -52,7 +51,7 @@ void bench::complain(const publish_outcome& outcome) {
     if (outcome.what() == publish_outcome::kind::nacked)
         says_.error("the broker nacked a message");
     else
-        says_.detail(fmt::format("a message was not confirmed: {}", outcome.text()));
+        says_.detail(std::format("a message was not confirmed: {}", outcome.text()));
 }
 
 void bench::fail(const advice& what) {
@@ -107,7 +106,7 @@ std::string bench::render_progress() {
     since.published.add(counts.confirmed - shown_.confirmed, now);
     since.consumed.add(counts.consumed - shown_.consumed, now);
     shown_ = counts;
-    return fmt::format("{}confirmed {} {}  consumed {} {}",
+    return std::format("{}confirmed {} {}  consumed {} {}",
                        load_.is_measuring ? "" : "not measured yet: ", grouped(counts.confirmed),
                        format_rate(since.published.rate_per_s(now)), grouped(counts.consumed),
                        format_rate(since.consumed.rate_per_s(now)));
@@ -116,12 +115,12 @@ std::string bench::render_progress() {
 int bench::finish() {
     says_.line().erase();
     if (queue_may_exist_)
-        says_.error(fmt::format("queue '{}' was not deleted", load_.queue),
-                    fmt::format("delete it: rabbitmqctl delete_queue {} {}",
+        says_.error(std::format("queue '{}' was not deleted", load_.queue),
+                    std::format("delete it: rabbitmqctl delete_queue {} {}",
                                 vhost_option(context_.vhost), load_.queue));
     const bool is_printed = !after_ || fault_ || print_report(*after_);
     if (incomplete_ && !options_.verify)
-        says_.error(fmt::format("{} of {} messages were not delivered", load_.counts.unconsumed(),
+        says_.error(std::format("{} of {} messages were not delivered", load_.counts.unconsumed(),
                                 load_.counts.confirmed),
                     "use --verify for an exact count");
     const int status = exit_status();

@@ -2,10 +2,9 @@
 
 #include <common/process/environment.hpp>
 
-#include <fmt/format.h>
-
 #include <unistd.h>
 
+#include <format>
 #include <optional>
 #include <system_error>
 #include <utility>
@@ -20,8 +19,8 @@ bool tells_of_missing(const child_result& result) {
 
 std::string explain_start(const std::string& command, const child_result& why) {
     return tells_of_missing(why)
-               ? fmt::format("cannot execute '{}': {}", command, explain_exec(why))
-               : fmt::format("cannot start '{}': {}: {}", command, why.failed_call,
+               ? std::format("cannot execute '{}': {}", command, explain_exec(why))
+               : std::format("cannot start '{}': {}: {}", command, why.failed_call,
                              std::generic_category().message(why.error));
 }
 

@@ -6,10 +6,9 @@
 #include <common/units/duration.hpp>
 #include <common/units/size.hpp>
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <array>
+#include <format>
 
 namespace taskwire::tools::bench {
 
@@ -30,7 +29,7 @@ std::string parse_body_size(const std::string& text, bench_options& out) {
     if (std::string fault = parse_size(text, size); !fault.empty())
         return fault;
     if (size < stamp_size || size > size_max)
-        return fmt::format(
+        return std::format(
             "must be {} to 128M, because each body holds a sequence number and a timestamp",
             stamp_size);
     out.size = size;
@@ -92,13 +91,13 @@ void take_operands(const command_line& line, bench_options& out) {
         return words.front() == to_string(each);
     });
     if (found == modes.end())
-        throw usage_error(fmt::format("'{}' is not one of publish, consume, both, roundtrip, exec",
+        throw usage_error(std::format("'{}' is not one of publish, consume, both, roundtrip, exec",
                                       words.front()));
     out.mode = *found;
     words.erase(words.begin());
     if (!words.empty() && out.mode != bench_mode::exec)
         throw usage_error(
-            fmt::format("unexpected argument '{}'; only exec takes a COMMAND", words.front()));
+            std::format("unexpected argument '{}'; only exec takes a COMMAND", words.front()));
     if (!words.empty())
         out.command = std::move(words);
 }

@@ -3,10 +3,10 @@
 #include <common/units/number.hpp>
 #include <common/units/size.hpp>
 
-#include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
 #include <algorithm>
+#include <format>
 
 namespace taskwire::tools::bench {
 
@@ -19,25 +19,25 @@ const char* queue_type_of(const bench_options& options) {
 }
 
 std::string count_of(std::uint64_t number, const char* what) {
-    return fmt::format("{} {}{}", number, what, number == 1 ? "" : "s");
+    return std::format("{} {}{}", number, what, number == 1 ? "" : "s");
 }
 
 std::string render_settings(const bench_options& options) {
-    std::string line = fmt::format("{}: {}", to_string(options.mode), format_size(options.size));
+    std::string line = std::format("{}: {}", to_string(options.mode), format_size(options.size));
     if (!options.fills_first())
-        line += fmt::format(", {} with window {}", count_of(options.producers, "producer"),
+        line += std::format(", {} with window {}", count_of(options.producers, "producer"),
                             options.window);
     if (options.mode != bench_mode::publish)
-        line += fmt::format(", {} with {}", count_of(options.consumers, "consumer"),
+        line += std::format(", {} with {}", count_of(options.consumers, "consumer"),
                             options.prefetch == 0 ? "no prefetch limit"
-                                                  : fmt::format("prefetch {}", options.prefetch));
+                                                  : std::format("prefetch {}", options.prefetch));
     if (options.rate)
-        line += fmt::format(", {}/s each", *options.rate);
+        line += std::format(", {}/s each", *options.rate);
     return line + (options.transient ? ", transient\n" : ", persistent\n");
 }
 
 std::string render_row(const char* name, const throughput& row, std::size_t size) {
-    return fmt::format("{:<20} {:>12} {:>9} {:>11}   in {:.1f} s\n", name, grouped(row.count),
+    return std::format("{:<20} {:>12} {:>9} {:>11}   in {:.1f} s\n", name, grouped(row.count),
                        format_rate(row.per_s()),
                        format_byte_rate(row.per_s() * static_cast<double>(size)),
                        static_cast<double>(row.elapsed.count()) / 1e9);
@@ -46,16 +46,16 @@ std::string render_row(const char* name, const throughput& row, std::size_t size
 std::string render_row(const char* name, const std::optional<latency_summary>& row) {
     if (!row)
         return {};
-    return fmt::format("{:<20} {:>12} {:>9} {:>9} {:>9} {:>9}\n", name, format_latency(row->p50),
+    return std::format("{:<20} {:>12} {:>9} {:>9} {:>9} {:>9}\n", name, format_latency(row->p50),
                        format_latency(row->p95), format_latency(row->p99),
                        format_latency(row->p999), format_latency(row->max));
 }
 
 std::string render_verdict(const verdict_counts& found) {
-    std::string line = fmt::format("verified: {} lost, {} duplicated, {} reordered", found.lost,
+    std::string line = std::format("verified: {} lost, {} duplicated, {} reordered", found.lost,
                                    found.duplicated, found.reordered);
     if (found.foreign > 0)
-        line += fmt::format(", {} not ours", found.foreign);
+        line += std::format(", {} not ours", found.foreign);
     return line + "\n";
 }
 
@@ -130,7 +130,7 @@ double bench_report::cpu_us_per_message() const {
 }
 
 std::string render(const bench_report& report, const bench_options& options) {
-    std::string out = fmt::format("{} {} at {}, {} queue, client CPU {:.1f} µs/message\n",
+    std::string out = std::format("{} {} at {}, {} queue, client CPU {:.1f} µs/message\n",
                                   report.product, report.version, report.hosts,
                                   queue_type_of(options), report.cpu_us_per_message());
     out += render_settings(options);
@@ -140,19 +140,19 @@ std::string render(const bench_report& report, const bench_options& options) {
         out += render_row(options.mode == bench_mode::exec ? "tasks done" : "consumed",
                           *report.consumed, options.size);
     if (report.confirm || report.consume || report.process)
-        out += fmt::format("{:<20} {:>12} {:>9} {:>9} {:>9} {:>9}\n", "", "p50", "p95", "p99",
+        out += std::format("{:<20} {:>12} {:>9} {:>9} {:>9} {:>9}\n", "", "p50", "p95", "p99",
                            "p99.9", "max");
     out += render_row("publish to confirm", report.confirm);
     out += render_row(consume_row_name(options), report.consume);
     out += render_row("process", report.process);
     if (report.nacked + report.unknown > 0)
-        out += fmt::format("not confirmed: {} nacked, {} unknown\n", report.nacked, report.unknown);
+        out += std::format("not confirmed: {} nacked, {} unknown\n", report.nacked, report.unknown);
     if (report.failed > 0)
-        out += fmt::format("failed: {}\n", count_of(report.failed, "task"));
+        out += std::format("failed: {}\n", count_of(report.failed, "task"));
     if (report.overdue > 0)
-        out += fmt::format("due but not sent: {}\n", count_of(report.overdue, "message"));
+        out += std::format("due but not sent: {}\n", count_of(report.overdue, "message"));
     if (report.left > 0)
-        out += fmt::format("left when the time was over: {}\n", count_of(report.left, "task"));
+        out += std::format("left when the time was over: {}\n", count_of(report.left, "task"));
     if (report.verified)
         out += render_verdict(*report.verified);
     else if (options.verify)
@@ -188,12 +188,12 @@ std::string render_json(const bench_report& report, const bench_options& options
 std::string format_latency(std::uint64_t ns) {
     const double value = static_cast<double>(ns);
     if (ns < 1'000)
-        return fmt::format("{} ns", ns);
+        return std::format("{} ns", ns);
     const auto [scaled, unit] = value < 999.5e3   ? std::pair{value / 1e3, "µs"}
                                 : value < 999.5e6 ? std::pair{value / 1e6, "ms"}
                                                   : std::pair{value / 1e9, "s"};
     const int digits = scaled < 9.995 ? 2 : scaled < 99.95 ? 1 : 0;
-    return fmt::format("{:.{}f} {}", scaled, digits, unit);
+    return std::format("{:.{}f} {}", scaled, digits, unit);
 }
 
 } // namespace taskwire::tools::bench

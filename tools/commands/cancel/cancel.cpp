@@ -3,6 +3,7 @@
 #include <commands/cancel/cancel_call.hpp>
 #include <commands/cancel/options.hpp>
 #include <commands/cancel/task_remover.hpp>
+#include <common/encoding/text.hpp>
 #include <common/io/escalate.hpp>
 #include <common/task_format/task_parser.hpp>
 #include <common/units/number.hpp>
@@ -12,9 +13,9 @@
 #include <taskwire/printable.hpp>
 
 #include <asio/co_spawn.hpp>
-#include <fmt/format.h>
 
 #include <csignal>
+#include <format>
 #include <memory>
 
 namespace taskwire::tools::admin {
@@ -56,7 +57,7 @@ class canceller {
 
     asio::awaitable<int> cancel() {
         if (options_.must_ask) {
-            const std::string question = fmt::format("cancel all tasks of '{}' that match, even "
+            const std::string question = std::format("cancel all tasks of '{}' that match, even "
                                                      "running ones (--dry-run lists them)?",
                                                      printable(queue_));
             co_await session_.require_confirmation(question, "nothing was cancelled");
@@ -108,7 +109,7 @@ class canceller {
         chained_count_ = 0;
         for (const auto& [name, count] : state.retry_queues)
             if (count > 0 && is_lease_of(queue_, name))
-                session_.log().important_warning(fmt::format(
+                session_.log().important_warning(std::format(
                     "'{}' was not searched; its task returns when the lease expires", name));
             else if (count > 0)
                 co_await search_queue(name);
@@ -121,7 +122,7 @@ class canceller {
                                   (pass_->has_company() || pass_->reader().held_elsewhere() > 0);
         if (!state.waiting)
             throw advice_error(
-                {fmt::format("cannot search all retry queues: {}", fmt::join(state.notes, "; ")),
+                {std::format("cannot search all retry queues: {}", joined(state.notes, "; ")),
                  {},
                  exit_code::temporary});
     }
@@ -137,7 +138,7 @@ class canceller {
         other_consumer_count_ = state.other_consumers().value_or(0);
         if (other_consumer_count_ > 0)
             session_.log().important_warning(
-                fmt::format("'{}' has {} outside the roll call, whose tasks cannot be cancelled; "
+                std::format("'{}' has {} outside the roll call, whose tasks cannot be cancelled; "
                             "they may be other clients, or on a dead node",
                             queue_, stats::count_of(other_consumer_count_, "consumer")));
     }
@@ -183,7 +184,7 @@ class canceller {
         if (name != queue_ && pass_->replaced_count() > 0) {
             const auto length = co_await pass_->reader().count_now();
             if (length > pass_->replaced_count())
-                session_.log().warning(fmt::format(
+                session_.log().warning(std::format(
                     "tasks entered '{}' while it was read, so older ones may wait for them", name));
         }
     }
@@ -192,14 +193,14 @@ class canceller {
         if (source.name == queue_ && !source.is_ours && !options_.copies) {
             if (source.requeues.is_counted())
                 throw advice_error(
-                    {fmt::format("'{}' was not read: it may belong to another application, and on "
+                    {std::format("'{}' was not read: it may belong to another application, and on "
                                  "this broker a search would alter its other messages",
                                  queue_),
                      "--copy allows that; see taskwire peek --help", exit_code::configuration});
             if (!options_.is_dry_run && !has_failed_queue_ &&
                 failed_queue_ == failed_queue_of(queue_))
                 throw advice_error(
-                    {fmt::format(
+                    {std::format(
                          "'{}' was not read: it may belong to another application, and '{}' "
                          "would mark it as a queue of tasks",
                          queue_, failed_queue_),
@@ -235,7 +236,7 @@ class canceller {
         if (!is_chained_from(options_.selection, id))
             return;
         ++chained_count_;
-        session_.log().detail(fmt::format("not cancelled: {} in {}", id, source_));
+        session_.log().detail(std::format("not cancelled: {} in {}", id, source_));
     }
 
     void record(const delivery& task) {
@@ -249,9 +250,9 @@ class canceller {
         search_.note_found(id);
         ++counts_[state];
         if (options_.is_dry_run)
-            listing_ += fmt::format("{}\t{}\t{}\n", printable(id), state, printable(place));
+            listing_ += std::format("{}\t{}\t{}\n", printable(id), state, printable(place));
         else if (session_.log().verbosity() > 0)
-            session_.log().detail(fmt::format("cancelled {}: {} in {}", id, state, place));
+            session_.log().detail(std::format("cancelled {}: {} in {}", id, state, place));
     }
 
     int report(int exit_status) {
@@ -275,12 +276,12 @@ class canceller {
                 exit_status = to_int(exit_code::temporary);
         }
         if (chained_count_ > 0)
-            log.important_warning(fmt::format(
+            log.important_warning(std::format(
                 "not cancelled: {} that --then seems to have chained from a selected id; give "
                 "their own ids, ID.N, which -v lists",
                 stats::count_of(chained_count_, "task")));
         const bool has_reached_all = workers_.has_reached_all() && other_consumer_count_ == 0;
-        const std::string searched = fmt::format(
+        const std::string searched = std::format(
             "{} task of '{}'", has_reached_all ? "waiting or running" : "reachable", queue_);
         if (exit_status == 0 && !search_.report(log, searched)) {
             log.info("taskwire failed lists the tasks that have already failed or been cancelled");
@@ -293,13 +294,13 @@ class canceller {
         std::vector<std::string> states;
         states.reserve(counts_.size());
         for (const auto& [state, count] : counts_)
-            states.push_back(fmt::format("{} {}", grouped(count), state));
-        log.plain(
-            fmt::format(
-                "{} {}: {}{}", options_.is_dry_run ? "found" : "cancelled",
-                stats::count_of(search_.found_count(), "task"), fmt::join(states, ", "),
-                options_.is_dry_run || failed_queue_.empty() ? "" : "; moved to " + failed_queue_),
-            exit_status != 0);
+            states.push_back(std::format("{} {}", grouped(count), state));
+        log.plain(std::format("{} {}: {}{}", options_.is_dry_run ? "found" : "cancelled",
+                              stats::count_of(search_.found_count(), "task"), joined(states, ", "),
+                              options_.is_dry_run || failed_queue_.empty()
+                                  ? ""
+                                  : "; moved to " + failed_queue_),
+                  exit_status != 0);
         return exit_status;
     }
 

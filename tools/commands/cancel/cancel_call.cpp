@@ -4,9 +4,8 @@
 #include <queues/broker/queues.hpp>
 #include <queues/stats/status_text.hpp>
 
-#include <fmt/format.h>
-
 #include <algorithm>
+#include <format>
 #include <utility>
 
 namespace taskwire::tools::admin {
@@ -168,7 +167,7 @@ asio::awaitable<void> cancel_call::find_listeners(stats::roll_call& call) {
 }
 
 void cancel_call::add_answer(const worker_report& answer) {
-    const std::string name = fmt::format("{}:{}", answer.host, answer.pid);
+    const std::string name = std::format("{}:{}", answer.host, answer.pid);
     if (!answer.cancel || !answer.cancel->refusal.empty()) {
         refusals_[name] =
             answer.cancel ? answer.cancel->refusal : "it did not understand the request";
@@ -199,7 +198,7 @@ bool cancel_call::is_settled(const cancel_progress& progress) const {
 bool cancel_call::report() const {
     reporter& log = session_.log();
     for (const auto& [name, reason] : refusals_)
-        log.important_warning(fmt::format(
+        log.important_warning(std::format(
             "worker {} did not take part ({}), so it may still run selected tasks", name, reason));
     if (!problem_.empty())
         log.important_warning(problem_ + "; selected tasks may still run");
@@ -209,7 +208,7 @@ bool cancel_call::report() const {
             continue;
         are_finished = false;
         log.error(
-            fmt::format("worker {} is still ending {}", worker.name,
+            std::format("worker {} is still ending {}", worker.name,
                         stats::count_of(worker.progress.ending, "cancelled task")),
             "a command may be slow to exit, or the failed queue may be full; see the worker's log");
     }

@@ -6,7 +6,7 @@
 #include <queues/admin/work_queue_pass.hpp>
 #include <queues/broker/related_queues.hpp>
 
-#include <fmt/format.h>
+#include <format>
 
 #include <unistd.h>
 
@@ -73,15 +73,15 @@ std::optional<cancel_options> parse_cancel_options(const invocation& call) {
     const std::string& queue = line.operands.front();
     check_queue(queue);
     if (is_timer_queue(queue))
-        throw usage_error(fmt::format(
+        throw usage_error(std::format(
             "give the work queue, '{}'; its retry queues are searched too", owner_of(queue)));
     if (queue.ends_with(failed_queue_of("")))
-        throw usage_error(fmt::format(
+        throw usage_error(std::format(
             "'{}' is a failed queue; taskwire failed QUEUE rm deletes its tasks", queue));
     std::vector<std::string>& ids = options.selected.ids;
     ids.insert(ids.end(), line.operands.begin() + 1, line.operands.end());
     if (line.operands.size() == 2 && (ids.back() == "all" || ids.back() == "-"))
-        throw usage_error(fmt::format(
+        throw usage_error(std::format(
             "use --match '*' for all tasks, --id-file - for ids on stdin, or --id={} for that id",
             ids.back()));
     options.queue = queue;

@@ -6,8 +6,6 @@
 
 #include <taskwire/wire.hpp>
 
-#include <fmt/format.h>
-
 #include <ctime>
 #include <utility>
 

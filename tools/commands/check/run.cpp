@@ -12,12 +12,13 @@
 #include <asio/io_context.hpp>
 #include <asio/read.hpp>
 #include <asio/write.hpp>
-#include <fmt/format.h>
 
 #include <algorithm>
 #include <cstdio>
 #include <cstdlib>
 #include <filesystem>
+#include <format>
+#include <print>
 #include <sstream>
 
 namespace taskwire::tools::checking {
@@ -74,7 +75,7 @@ std::string parse_target(std::string_view text, question& out) {
 /// Returns the whole response. *Errors*: throws std::system_error.
 std::string ask(const question& what) {
     const std::string request =
-        fmt::format("GET {} HTTP/1.0\r\nHost: {}\r\n\r\n", what.path, what.where.host);
+        std::format("GET {} HTTP/1.0\r\nHost: {}\r\n\r\n", what.path, what.where.host);
     std::string answer;
     asio::io_context io;
     health::any_stream::socket socket(io);
@@ -118,7 +119,7 @@ int run(const invocation& call) {
                    ? EXIT_SUCCESS
                    : EXIT_FAILURE;
     } catch (const std::system_error& fault) {
-        fmt::print("no worker answers at {}: {}\n", printable(mask_passwords(what.where.text())),
+        std::print("no worker answers at {}: {}\n", printable(mask_passwords(what.where.text())),
                    fault.code().message());
         return EXIT_FAILURE;
     }

@@ -3,6 +3,7 @@
 #include <commands/delete/state_queues.hpp>
 #include <common/cli/suggested_command.hpp>
 #include <common/cli/takes.hpp>
+#include <common/encoding/text.hpp>
 #include <common/task_format/format.hpp>
 #include <common/task_format/task_parser.hpp>
 #include <queues/admin/work_queue_pass.hpp>
@@ -12,11 +13,10 @@
 #include <queues/browse/queue_pass.hpp>
 #include <queues/stats/status_text.hpp>
 
-#include <fmt/format.h>
-
 #include <unistd.h>
 
 #include <algorithm>
+#include <format>
 #include <set>
 
 namespace taskwire::tools::admin {
@@ -109,17 +109,17 @@ void require_unused(const stats::queue_status& status, const state_queues& state
         throw advice_error(*status.problem);
     const std::uint64_t workers = status.workers.size() + status.silent_workers.value_or(0);
     if (workers > 0)
-        throw advice_error({fmt::format("nothing was deleted: '{}' has {}", status.queue,
+        throw advice_error({std::format("nothing was deleted: '{}' has {}", status.queue,
                                         stats::count_of(workers, "worker")),
                             "stop them first; taskwire status lists the workers",
                             exit_code::temporary});
     if (status.consumers > 0U)
-        throw advice_error({fmt::format("nothing was deleted: '{}' has {}", status.queue,
+        throw advice_error({std::format("nothing was deleted: '{}' has {}", status.queue,
                                         stats::count_of(status.consumers.value_or(0), "consumer")),
-                            fmt::format("stop them first; {}", stats::dead_node_hint),
+                            std::format("stop them first; {}", stats::dead_node_hint),
                             exit_code::temporary});
     if (!state.limits_in_use.empty())
-        throw advice_error({fmt::format("nothing was deleted: workers are using '{}'",
+        throw advice_error({std::format("nothing was deleted: workers are using '{}'",
                                         state.limits_in_use.front()),
                             "stop all workers with that limit first", exit_code::temporary});
     if (status.coverage != stats::roll_call_coverage::complete)
@@ -128,10 +128,10 @@ void require_unused(const stats::queue_status& status, const state_queues& state
              "try again when that node is running", exit_code::unavailable});
     if (!status.notes.empty())
         throw advice_error(
-            {fmt::format("nothing was deleted: {}", fmt::join(status.notes, "; ")), {}});
+            {std::format("nothing was deleted: {}", joined(status.notes, "; ")), {}});
     if (state.has_schedule && !options.takes_schedules)
         throw advice_error(
-            {fmt::format("nothing was deleted: '{}' has schedules, and their schedulers "
+            {std::format("nothing was deleted: '{}' has schedules, and their schedulers "
                          "may still be running",
                          status.queue),
              "stop each taskwire schedule for this queue, then add --schedules",
@@ -149,7 +149,7 @@ asio::awaitable<void> require_no_owner(control_channel& control, std::string que
     const auto counts = co_await read_counts(control, owner);
     if (counts)
         throw advice_error(
-            {fmt::format("nothing was deleted: '{}' belongs to the queue '{}'", queue, owner),
+            {std::format("nothing was deleted: '{}' belongs to the queue '{}'", queue, owner),
              "taskwire purge deletes tasks, and taskwire topology --prune deletes unused retry "
              "queues",
              exit_code::configuration});
@@ -270,7 +270,7 @@ asio::awaitable<int> delete_failed_queue(session& session, control_channel& cont
     }
     const auto remaining = co_await read_counts(control, name);
     if (counts.kept > 0 || (remaining && (remaining->ready > 0 || remaining->consumers > 0)))
-        session.log().warning(fmt::format("'{}' stays, because it has a reader, or tasks that may "
+        session.log().warning(std::format("'{}' stays, because it has a reader, or tasks that may "
                                           "belong to other queues; to remove it: {}",
                                           name,
                                           suggested_command("delete", shell_operands({name}))));
@@ -296,18 +296,18 @@ asio::awaitable<int> delete_parts(session& session, control_channel& control,
     for (const std::string& each : state.limit_queue_names)
         co_await delete_one(control, each);
     if (!state.limit_queue_names.empty())
-        session.log().info(fmt::format("deleted the shared limits of '{}'", status.queue));
+        session.log().info(std::format("deleted the shared limits of '{}'", status.queue));
     failed_counts failed;
     int exit_status = to_int(exit_code::ok);
     if (!status.failed_queues.empty())
         exit_status = co_await delete_failed_queue(session, control, status, failed);
-    session.log().plain(fmt::format("deleted '{}' with {} ready, {} waiting and {} failed tasks",
+    session.log().plain(std::format("deleted '{}' with {} ready, {} waiting and {} failed tasks",
                                     status.queue, stats::spell_count(status.ready.value_or(0)),
                                     stats::spell_count(status.waiting),
                                     stats::spell_count(failed.deleted)));
     if (!status.is_complete())
         session.log().info(
-            fmt::format("after a killed worker or an unusual --retry, '{0}.lease.*' and "
+            std::format("after a killed worker or an unusual --retry, '{0}.lease.*' and "
                         "'{0}.retry.*' may remain; delete finds those with --api-url",
                         status.queue));
     co_return exit_status;
@@ -333,7 +333,7 @@ asio::awaitable<int> delete_queue(session& session, stats::status_reader& reader
     const stats::queue_status& status = found.front();
     if (task_count_of(status) > shown_count)
         throw advice_error(
-            {fmt::format("nothing was deleted: '{}' now has {} instead of {}", status.queue,
+            {std::format("nothing was deleted: '{}' now has {} instead of {}", status.queue,
                          stats::count_of(task_count_of(status), "task"), shown_count),
              "stop its producers first", exit_code::temporary});
     const int exit_status = co_await delete_parts(session, control, status, state);
@@ -352,7 +352,7 @@ int run_delete(const invocation& call) {
     session session(call, options.shared);
     const std::string failed = std::exchange(options.reader.failed_queue, {});
     if (!failed.empty() && failed != failed_queue_of(queues->front()))
-        session.log().info(fmt::format("'{}' stays, because other queues may share it", failed));
+        session.log().info(std::format("'{}' stays, because other queues may share it", failed));
     stats::status_reader reader(session.pool(), options.reader);
     return session.run(delete_queue(session, reader, *queues, options));
 }

@@ -6,10 +6,9 @@
 #include <common/task_format/task_line.hpp>
 #include <common/task_format/task_parser.hpp>
 #include <common/task_format/task_selection.hpp>
+#include <common/units/time_point.hpp>
 
 #include <taskwire/printable.hpp>
-
-#include <fmt/chrono.h>
 
 #include <algorithm>
 #include <ctime>
@@ -23,7 +22,7 @@ namespace {
 using json = nlohmann::ordered_json;
 
 std::string utc(std::uint64_t since_1970_s) {
-    return fmt::format("{:%FT%TZ}", fmt::gmtime(static_cast<std::time_t>(since_1970_s)));
+    return format_utc_time(static_cast<std::time_t>(since_1970_s));
 }
 
 void add_properties(json& to, const spec::basic::properties& properties) {

@@ -13,10 +13,9 @@
 #include <queues/broker/related_queues.hpp>
 #include <queues/browse/unknown_outcome.hpp>
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <chrono>
+#include <format>
 #include <optional>
 #include <utility>
 
@@ -205,7 +204,7 @@ asio::awaitable<void> inspection::count_waiting() {
             result_.waiting += ready.value_or(0);
         }
     } catch (const error& fault) {
-        say_.detail(fmt::format("cannot count the tasks that wait for a retry: {}", fault.what()));
+        say_.detail(std::format("cannot count the tasks that wait for a retry: {}", fault.what()));
     }
 }
 
@@ -227,14 +226,14 @@ asio::awaitable<void> inspection::suggest_failed_queue_option() {
     try {
         const auto ready = co_await count_ready(client_, options_.queue);
         if (ready > 0U)
-            say_.info(fmt::format(
+            say_.info(std::format(
                 "'{}' does not exist; if '{}' itself holds the dead letters of a QUEUE, see: {}",
                 options_.failed_queue, options_.queue,
                 suggested_command("failed",
                                   "--failed-queue=" + shell_word(options_.queue) + " QUEUE")));
     } catch (const error& fault) {
         say_.detail(
-            fmt::format("cannot count the tasks in '{}': {}", options_.queue, fault.what()));
+            std::format("cannot count the tasks in '{}': {}", options_.queue, fault.what()));
     }
 }
 
@@ -245,8 +244,8 @@ asio::awaitable<bool> inspection::is_wanted() {
     const auto count = pass_.reader().count();
     std::string share = options_.has_filters() ? "the matches among the" : "all";
     if (options_.count_max != 0)
-        share = fmt::format("up to {} of {}", grouped(options_.count_max), share);
-    say_.line().print(fmt::format("delete {} {} tasks in '{}'? [y/N] ", share,
+        share = std::format("up to {} of {}", grouped(options_.count_max), share);
+    say_.line().print(std::format("delete {} {} tasks in '{}'? [y/N] ", share,
                                   count ? grouped(*count) : "", options_.failed_queue));
     const bool is_confirmed = co_await await_yes(session_.executor());
     co_return is_confirmed;
@@ -333,7 +332,7 @@ asio::awaitable<void> inspection::open_work_queue() {
     } catch (const error& fault) {
         if (!is_missing(fault))
             throw;
-        throw advice_error({fmt::format("queue '{}' does not exist", options_.queue),
+        throw advice_error({std::format("queue '{}' does not exist", options_.queue),
                             "start a worker first: it creates the queue",
                             exit_code::configuration});
     }

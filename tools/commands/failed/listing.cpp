@@ -6,15 +6,15 @@
 #include <common/task_format/format.hpp>
 #include <common/task_format/task_line.hpp>
 #include <common/units/size.hpp>
+#include <common/units/time_point.hpp>
 #include <queues/broker/file_name.hpp>
 
 #include <taskwire/printable.hpp>
 
-#include <fmt/chrono.h>
-
 #include <algorithm>
 #include <array>
 #include <ctime>
+#include <format>
 #include <numeric>
 #include <string_view>
 #include <vector>
@@ -52,7 +52,7 @@ std::string short_id_of(const failed_task& task, std::size_t size, std::size_t r
 /// The cell of the id is empty, because the other columns decide its width.
 row cells_of(const failed_task& task) {
     const auto local = [](std::uint64_t since_1970_s) {
-        return fmt::format("{:%F %T}", fmt::localtime(static_cast<std::time_t>(since_1970_s)));
+        return format_local_time(static_cast<std::time_t>(since_1970_s), "%F %T");
     };
     return {"",
             task.failed_at_s != 0 ? local(task.failed_at_s) : "-",
@@ -80,14 +80,14 @@ void append_field(std::string& out, const std::string& name, const json& value,
                   std::string_view indent) {
     const std::string text = value.is_string() ? value.get<std::string>() : dump(value);
     if (!text.contains('\n')) {
-        out += fmt::format("{}{}: {}\n", indent, printable(name), printable(text));
+        out += std::format("{}{}: {}\n", indent, printable(name), printable(text));
         return;
     }
-    out += fmt::format("{}{}:\n", indent, printable(name));
+    out += std::format("{}{}:\n", indent, printable(name));
     std::string_view rest = text;
     while (!rest.empty()) {
         const std::size_t end = std::min(rest.find('\n'), rest.size());
-        out += fmt::format("{}  {}\n", indent, printable(rest.substr(0, end)));
+        out += std::format("{}  {}\n", indent, printable(rest.substr(0, end)));
         rest.remove_prefix(std::min(end + 1, rest.size()));
     }
 }
@@ -130,14 +130,14 @@ bool render_table(const std::deque<failed_task>& tasks, std::size_t width_max, c
     }
     const auto write = [&](row cells) {
         std::string line =
-            fmt::format("{:<{}}  {:<{}}  {:>{}}  {:>{}}  {:>{}}  ", cells[0], widths[0], cells[1],
+            std::format("{:<{}}  {:<{}}  {:>{}}  {:>{}}  {:>{}}  ", cells[0], widths[0], cells[1],
                         widths[1], cells[2], widths[2], cells[3], widths[3], cells[4], widths[4]);
         std::string& error = cells[error_column];
         if (widths[body_column] != 0) {
             cut_to_width(cells[body_column], widths[body_column]);
-            line += fmt::format("{:<{}}  ", cells[body_column], widths[body_column]);
+            line += std::format("{:<{}}  ", cells[body_column], widths[body_column]);
         } else if (error.size() > room) { // the exit status has its own column
-            const std::string status = fmt::format("exit status {}: ", cells[3]);
+            const std::string status = std::format("exit status {}: ", cells[3]);
             if (error.starts_with(status))
                 error.erase(0, status.size());
         }

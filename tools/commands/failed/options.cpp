@@ -8,8 +8,7 @@
 #include <queues/broker/queues.hpp>
 #include <queues/broker/retry_delays.hpp>
 
-#include <fmt/format.h>
-
+#include <format>
 #include <utility>
 
 namespace taskwire::tools::failed {
@@ -76,10 +75,10 @@ action parse_action(const std::string& word) {
             return what;
     }
     if (const std::string meant = nearest_name(word, {"ls", "show", "retry", "rm"}); !meant.empty())
-        throw usage_error(fmt::format("unknown action '{}'; did you mean {}?", word, meant),
+        throw usage_error(std::format("unknown action '{}'; did you mean {}?", word, meant),
                           {word, {meant}});
     throw usage_error(
-        fmt::format("'{}' is not one of ls, show, retry, rm; QUEUE comes before the action", word));
+        std::format("'{}' is not one of ls, show, retry, rm; QUEUE comes before the action", word));
 }
 
 /// QUEUE, what to do, and with which tasks.
@@ -129,9 +128,9 @@ void warn_of_unused_options(const command_line& line, failed_options& options) {
 /// The summary's line "exit status 1" is also a regular expression that matches 127.
 void check_for_longer_statuses(std::string_view pattern, failed_options& options) {
     for (int status = 1; status * 10 <= 255; ++status) {
-        if (!pattern.ends_with(fmt::format("status {}", status)))
+        if (!pattern.ends_with(std::format("status {}", status)))
             continue;
-        const std::string problem = fmt::format(
+        const std::string problem = std::format(
             "--error also matches longer numbers, such as status {0}0; --exit {0} does not",
             status);
         if (options.what == action::remove)

@@ -4,10 +4,9 @@
 #include <common/cli/suggested_command.hpp>
 #include <common/units/number.hpp>
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <csignal>
+#include <format>
 
 namespace taskwire::tools::failed {
 
@@ -18,11 +17,11 @@ constexpr std::size_t named_queue_count_max = 5;
 std::string count_listed(const inspection_result& result, const failed_options& options) {
     const std::size_t count = result.listed.size();
     if (result.ended_by != 0)
-        return fmt::format("{} listed", count);
+        return std::format("{} listed", count);
     if (count == 0 && !options.has_filters() && !options.names_tasks() && result.skipped.empty() &&
         !result.is_partial())
-        return fmt::format("no tasks in {}", options.failed_queue);
-    std::string line = fmt::format("{} of {} tasks in {}", grouped(count), grouped(result.present),
+        return std::format("no tasks in {}", options.failed_queue);
+    std::string line = std::format("{} of {} tasks in {}", grouped(count), grouped(result.present),
                                    options.failed_queue);
     if (options.count_max != 0 && count >= options.count_max && count < result.present)
         line += "; --limit 0 lists all";
@@ -30,7 +29,7 @@ std::string count_listed(const inspection_result& result, const failed_options& 
 }
 
 std::string count_tasks(std::uint64_t count) {
-    return fmt::format("{} {}", grouped(count), count == 1 ? "task" : "tasks");
+    return std::format("{} {}", grouped(count), count == 1 ? "task" : "tasks");
 }
 
 } // namespace
@@ -51,7 +50,7 @@ std::vector<std::string> render_hints(const inspection_result& result,
             continue;
         }
         const bool is_retry = options.what == action::retry && options.changes_all();
-        hints.push_back(fmt::format(
+        hints.push_back(std::format(
             "skipped {} of queue '{}'; {}: {}", count_tasks(count), queue,
             is_retry ? "to retry those" : "see",
             suggested_command("failed", "--failed-queue=" + shell_word(options.failed_queue) + " " +
@@ -59,11 +58,11 @@ std::vector<std::string> render_hints(const inspection_result& result,
                                             (is_retry ? " retry all" : ""))));
     }
     if (unnamed > 0)
-        hints.push_back(fmt::format("skipped {} of other queues", count_tasks(unnamed)));
+        hints.push_back(std::format("skipped {} of other queues", count_tasks(unnamed)));
     if (result.has_skipped_dead_letters) {
         hints.push_back(
             options.what == action::retry
-                ? fmt::format("to put every message into '{}', whatever its queue: ",
+                ? std::format("to put every message into '{}', whatever its queue: ",
                               options.queue) +
                       suggested_command("move",
                                         shell_operands({options.failed_queue, options.queue}))
@@ -71,13 +70,13 @@ std::vector<std::string> render_hints(const inspection_result& result,
                       suggested_command("purge", shell_operands({options.failed_queue})));
     }
     if (result.skipped_cancelled > 0)
-        hints.push_back(fmt::format("skipped {} that had been cancelled; --error ^cancelled "
+        hints.push_back(std::format("skipped {} that had been cancelled; --error ^cancelled "
                                     "selects those",
                                     count_tasks(result.skipped_cancelled)));
     if (result.has_reached_limit && options.changes_tasks() && result.checked < result.present)
-        hints.push_back(fmt::format("stopped at --limit {}", options.count_max));
+        hints.push_back(std::format("stopped at --limit {}", options.count_max));
     if (result.waiting > 0) {
-        hints.push_back(fmt::format(
+        hints.push_back(std::format(
             "{} of '{}' {} still waiting for a retry or a delayed start{}",
             count_tasks(result.waiting), options.queue, result.waiting == 1 ? "is" : "are",
             options.what == action::retry ? "; taskwire move --retries runs retries now" : ""));
@@ -95,15 +94,15 @@ std::string render_summary(const inspection_result& result, const failed_options
         line = result.shown.empty() ? "nothing to show" : "1 shown";
         break;
     case action::retry:
-        line = fmt::format("{} retried", result.done);
+        line = std::format("{} retried", result.done);
         break;
     case action::remove:
-        line = fmt::format("{} deleted", result.done);
+        line = std::format("{} deleted", result.done);
         break;
     }
     const auto add = [&line](std::uint64_t count, const char* what) {
         if (count > 0)
-            line += fmt::format(", {} {}", count, what);
+            line += std::format(", {} {}", count, what);
     };
     add(result.revived, "of which had been cancelled");
     add(result.not_done, "left");

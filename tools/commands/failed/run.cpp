@@ -5,13 +5,12 @@
 #include <commands/failed/options.hpp>
 #include <common/io/descriptor.hpp>
 
-#include <fmt/format.h>
-
 #include <unistd.h>
 
 #include <cerrno>
 #include <csignal>
 #include <cstdio>
+#include <format>
 #include <system_error>
 
 namespace taskwire::tools::failed {
@@ -45,19 +44,19 @@ bool print(const inspection_result& result, const failed_options& options) {
 }
 
 void explain(const inspection_result& result, const failed_options& options, reporter& say) {
-    const std::string searched = fmt::format("task in '{}'", options.failed_queue);
+    const std::string searched = std::format("task in '{}'", options.failed_queue);
     report_missing_ids(say, searched, result.missing, options.has_filters());
     if (result.has_found_none() && result.missing.empty() &&
         (options.has_filters() || options.names_tasks()))
         report_no_match(say, searched, options.tasks);
     for (const std::string& each : result.ambiguous) {
-        say.error(fmt::format("several tasks have ids that start or end with {}", each),
+        say.error(std::format("several tasks have ids that start or end with {}", each),
                   "give more of the id; ls --json shows full ids");
     }
     for (const std::string& each : render_hints(result, options))
         say.info(each);
     if (result.ended_by != 0) {
-        say.warning(fmt::format("interrupted; the tasks that were not checked stay in '{}'",
+        say.warning(std::format("interrupted; the tasks that were not checked stay in '{}'",
                                 options.failed_queue));
     }
     if (result.is_partial())

@@ -2,6 +2,7 @@
 
 #include <commands/move/options.hpp>
 #include <common/cli/selection_options.hpp>
+#include <common/encoding/text.hpp>
 #include <common/task_format/format.hpp>
 #include <common/task_format/task_parser.hpp>
 #include <common/units/number.hpp>
@@ -13,8 +14,7 @@
 
 #include <taskwire/wire.hpp>
 
-#include <fmt/format.h>
-
+#include <format>
 #include <memory>
 
 namespace taskwire::tools::admin {
@@ -93,7 +93,7 @@ class mover {
                                           from_, "some tasks may be in both queues; compare them "
                                                  "with taskwire peek before you move more")));
         if (exit_status == 0 || moved_count_ > 0)
-            session_.log().plain(fmt::format("{} moved from {}{} to {}", grouped(moved_count_),
+            session_.log().plain(std::format("{} moved from {}{} to {}", grouped(moved_count_),
                                              options_.takes_retries ? "the retry queues of " : "",
                                              from_, target_.name()),
                                  exit_status != 0);
@@ -101,7 +101,7 @@ class mover {
             co_return exit_status;
         const bool has_all_ids = search_.report(
             session_.log(),
-            fmt::format("{} of '{}'", options_.takes_retries ? "waiting retry" : "ready task",
+            std::format("{} of '{}'", options_.takes_retries ? "waiting retry" : "ready task",
                         from_));
         if (!options_.takes_retries && !is_timer_queue(from_))
             co_await report_remaining_tasks();
@@ -134,8 +134,8 @@ class mover {
             if (found.front().problem)
                 co_return session_.report_problems(found);
             if (!found.front().waiting)
-                problem_ = {
-                    fmt::format("nothing was moved: {}", fmt::join(found.front().notes, "; ")), {}};
+                problem_ = {std::format("nothing was moved: {}", joined(found.front().notes, "; ")),
+                            {}};
             session_.report_unchecked(found);
             queues = occupied_retry_queues(found.front());
         }
@@ -152,7 +152,7 @@ class mover {
             problem_ = transfer_->problem();
             if (options_.is_search() && pass_->signal() != 0)
                 session_.log().warning(
-                    fmt::format("interrupted; the order in '{}' may have changed", *queue));
+                    std::format("interrupted; the order in '{}' may have changed", *queue));
             if (exit_status != 0)
                 co_return exit_status;
             if (options_.is_search() && wants_more() &&
@@ -183,7 +183,7 @@ class mover {
             plan.keeping.prefers_copies = true;
         else if (!source.is_ours && source.requeues.is_counted())
             throw advice_error(
-                {fmt::format("'{}' was not read: it may belong to another application, and on this "
+                {std::format("'{}' was not read: it may belong to another application, and on this "
                              "broker a selection would alter its other messages",
                              source.name),
                  "move all of them, or the first ones with --limit", exit_code::configuration});
@@ -268,10 +268,10 @@ class mover {
             log.warning(held);
         session_.report_unchecked(found);
         if (!remaining.waiting)
-            log.warning(fmt::format(
+            log.warning(std::format(
                 "cannot check whether delayed tasks or retries of '{}' stay behind", from_));
         else if (*remaining.waiting > 0)
-            log.warning(fmt::format("'{}' still has {} waiting for a retry or a delay; to take "
+            log.warning(std::format("'{}' still has {} waiting for a retry or a delay; to take "
                                     "them along, run this with the same options:",
                                     from_, stats::count_of(*remaining.waiting, "task")));
         for (const auto& [queue, count] : remaining.retry_queues)

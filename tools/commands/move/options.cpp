@@ -4,7 +4,7 @@
 #include <common/cli/takes.hpp>
 #include <queues/admin/work_queue_pass.hpp>
 
-#include <fmt/format.h>
+#include <format>
 
 namespace taskwire::tools::admin {
 
@@ -74,7 +74,7 @@ std::optional<move_options> parse_move_options(const invocation& call) {
         throw usage_error(options.takes_retries ? "FROM is missing"
                                                 : "give two queues, FROM and TO");
     if (queues->size() > 2)
-        throw usage_error(fmt::format("unexpected argument '{}'", queues->at(2)));
+        throw usage_error(std::format("unexpected argument '{}'", queues->at(2)));
     if (!options.shared.create)
         warn_if_typed(line, {"--queue-type"}, "without --create", options.shared.warnings);
     options.selection = make_selection(options.selected);

@@ -4,9 +4,8 @@
 #include <queues/broker/pause_marker.hpp>
 #include <queues/stats/status_text.hpp>
 
-#include <fmt/format.h>
-
 #include <algorithm>
+#include <format>
 
 namespace taskwire::tools::admin {
 
@@ -61,23 +60,23 @@ void report_change(reporter& log, const stats::queue_status& after, bool pauses)
     const auto informed = static_cast<std::uint64_t>(
         std::ranges::count(after.workers, pauses, &worker_report::is_paused));
     const std::uint64_t running = after.sum(&worker_report::running);
-    log.plain(fmt::format("'{}' is {}; {} confirmed that{}", after.queue,
+    log.plain(std::format("'{}' is {}; {} confirmed that{}", after.queue,
                           pauses ? "paused" : "active", count_of(informed, "worker"),
-                          pauses && running > 0 ? fmt::format("; {} still running", running) : ""));
+                          pauses && running > 0 ? std::format("; {} still running", running) : ""));
     for (const std::string& each : after.notes)
         log.warning(each);
     for (const worker_report& each : after.workers)
         if (each.is_paused != pauses)
-            log.warning(fmt::format("worker {}:{} could not read the new state; its log with -v "
+            log.warning(std::format("worker {}:{} could not read the new state; its log with -v "
                                     "says why",
                                     each.host, each.pid));
     if (const std::uint64_t silent = after.silent_workers.value_or(0); silent > 0)
-        log.warning(fmt::format("{} did not answer in time. That happens during a broker alarm; "
+        log.warning(std::format("{} did not answer in time. That happens during a broker alarm; "
                                 "workers then follow within a minute",
                                 count_of(silent, "worker")));
     if (const std::uint64_t others = after.other_consumers().value_or(0); pauses && others > 0)
         log.warning(
-            fmt::format("{} of '{}' did not answer. Other clients ignore "
+            std::format("{} of '{}' did not answer. Other clients ignore "
                         "the pause; workers without the roll call pause within 5s, unless "
                         "--pause-check says otherwise. The consumers of a dead node count too",
                         count_of(others, "consumer"), after.queue));
@@ -96,7 +95,7 @@ asio::awaitable<void> announce_without_roll_call(reporter& log, control_channel&
         co_await control.request(request);
     } catch (const error& fault) {
         log.warning(
-            fmt::format("cannot notify the workers of '{}', so they follow within a minute: {}",
+            std::format("cannot notify the workers of '{}', so they follow within a minute: {}",
                         queue, fault.what()));
     }
 }
@@ -114,7 +113,7 @@ asio::awaitable<int> change_pause(session& session, stats::status_reader& reader
         session.log().plain("no queue was changed", true);
         co_return exit_status;
     }
-    session.start_change(fmt::format(
+    session.start_change(std::format(
         "the {} may still take effect; run the command again, or check with taskwire status",
         pauses ? "pause" : "resume"));
     for (const std::string& each : names)

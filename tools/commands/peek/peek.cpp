@@ -12,12 +12,11 @@
 
 #include <taskwire/printable.hpp>
 
-#include <fmt/format.h>
-
 #include <unistd.h>
 
 #include <algorithm>
 #include <csignal>
+#include <format>
 
 namespace taskwire::tools::admin {
 
@@ -120,7 +119,7 @@ void choose_return_mode(reporter& log, bool copies, const source_queue& source,
             plan.keeping.needs_copy = would_gain_crashes;
         else if (!source.is_ours)
             log.info(
-                fmt::format("'{}' may belong to another application, so its messages are requeued; "
+                std::format("'{}' may belong to another application, so its messages are requeued; "
                             "a taskwire worker would count that as one crash, which --copy avoids",
                             source.name));
         // No worker reads a failed queue or another application's queue, so a requeue is harmless.
@@ -133,14 +132,14 @@ void choose_return_mode(reporter& log, bool copies, const source_queue& source,
     }
     if (is_timer_queue(source.name))
         throw advice_error(
-            {fmt::format(
+            {std::format(
                  "'{}' was not read, because copies of its tasks would start their wait again",
                  source.name),
              "taskwire status counts these tasks; from RabbitMQ 4.3 on, peek needs no copies",
              exit_code::configuration});
     if (!source.is_ours && !copies)
         throw advice_error(
-            {fmt::format("'{}' was not read: it may belong to another application, and on "
+            {std::format("'{}' was not read: it may belong to another application, and on "
                          "this broker a requeue counts towards its delivery limit",
                          source.name),
              "--copy replaces the messages read with copies at the end of the queue, which "
@@ -189,7 +188,7 @@ class peeker {
                    "order";
         if (copied >= ready_count())
             return "; all were copied in order, which restarts any TTL (see --quick)";
-        return fmt::format("; {} moved to the end of the queue{}", grouped(copied),
+        return std::format("; {} moved to the end of the queue{}", grouped(copied),
                            reorder_reason_);
     }
 
@@ -201,12 +200,12 @@ class peeker {
                             (!pass_.has_overlapped() || check_overlap(log, queue_, search_)) &&
                             (!pass_.was_overtaken() || check_overtaking(log, queue_, search_)));
         const bool has_all_ids =
-            is_complete && search_.report(log, fmt::format("ready task in '{}'", queue_));
+            is_complete && search_.report(log, std::format("ready task in '{}'", queue_));
         if (search_.found_count() == 0)
             warn_of_low_priorities(log, pass_, queue_);
         const std::string matches =
-            is_search_ ? fmt::format("{} selected among ", grouped(search_.found_count())) : "";
-        log.plain(fmt::format("{} of {}{} ready tasks in {}{}", grouped(result_.count()), matches,
+            is_search_ ? std::format("{} selected among ", grouped(search_.found_count())) : "";
+        log.plain(std::format("{} of {}{} ready tasks in {}{}", grouped(result_.count()), matches,
                               grouped(ready_count()), queue_, describe_changes()));
         if (!is_complete)
             return exit_code::temporary;
@@ -241,7 +240,7 @@ class peeker {
             return_mode_ = return_mode::undecided;
         else if (ready_count() > ordered_count_max)
             reorder_reason_ =
-                fmt::format(", because it has more than {}", grouped(ordered_count_max));
+                std::format(", because it has more than {}", grouped(ordered_count_max));
         else
             reorder_reason_ = ", because it is not idle";
         const bool is_approved = co_await approve();
@@ -278,7 +277,7 @@ class peeker {
             reorder_reason_ =
                 " as with --quick, because copying the others would restart their TTL";
         } else if (bytes / held_.size() * ready_count() > ordered_bytes_max) {
-            reorder_reason_ = fmt::format(" as with --quick, because it seems to hold more than {}",
+            reorder_reason_ = std::format(" as with --quick, because it seems to hold more than {}",
                                           format_size(ordered_bytes_max));
         } else {
             return_mode_ = return_mode::copy_all;

@@ -11,12 +11,12 @@
 
 #include <asio/co_spawn.hpp>
 #include <asio/io_context.hpp>
-#include <fmt/format.h>
 
 #include <unistd.h>
 
 #include <cerrno>
 #include <csignal>
+#include <format>
 #include <system_error>
 
 namespace taskwire::tools::producer {
@@ -42,7 +42,7 @@ class task_preview {
             log_.info("a real run would stop here");
         const task_counts& counts = end_.counts;
         log_.plain(
-            fmt::format("{} would be published, {} refused", counts.confirmed, counts.refused),
+            std::format("{} would be published, {} refused", counts.confirmed, counts.refused),
             counts.refused > 0);
         return exit_status(end_);
     }

@@ -8,12 +8,12 @@
 #include <asio/post.hpp>
 #include <asio/redirect_error.hpp>
 #include <asio/steady_timer.hpp>
-#include <fmt/format.h>
 
 #include <poll.h>
 #include <unistd.h>
 
 #include <chrono>
+#include <format>
 #include <utility>
 #include <vector>
 
@@ -156,7 +156,7 @@ void input_loop::report_held_lines(const record_batch& batch) {
     const std::uint64_t last = last_unparsed_line(batch);
     if (last > (csv.lacks_header ? 0 : csv.header_line.value_or(1)) &&
         !std::exchange(has_reported_held_lines_, true))
-        log_.important_warning(fmt::format(
+        log_.important_warning(std::format(
             "the input has paused after line {}, but rows are held until more of them "
             "show the layout; to avoid the wait, give {}",
             last,
@@ -176,10 +176,10 @@ std::string input_loop::choose_remedy(const input_fault& fault) const {
     if (options_.rejects.empty())
         return fault.remedy;
     if (sink_.rewrites_input && sink_.rewrites_input())
-        return fmt::format("the line numbers of {} change now; move this header and the lines "
+        return std::format("the line numbers of {} change now; move this header and the lines "
                            "below it from there to a new file, and publish that",
                            options_.rejects);
-    return fmt::format(
+    return std::format(
         "to continue from there, read the original input (not {}) with another --rejects file and "
         "{}{}",
         options_.rejects, fault.resume_options,
@@ -231,7 +231,7 @@ asio::awaitable<std::optional<std::size_t>> input_loop::read_stdin(std::span<cha
     }
     if (fault && !is_stopped()) {
         error_ =
-            advice{fmt::format("cannot read stdin: {}", fault.message()), {}, exit_code::no_input};
+            advice{std::format("cannot read stdin: {}", fault.message()), {}, exit_code::no_input};
         stop();
     }
     co_return size;
@@ -270,12 +270,12 @@ input_task input_loop::parse_record(const record& source) {
     if (source.too_large)
         task.refusal = make_refusal(task.tracked, std::make_error_code(std::errc::file_too_large));
     else if (!source.fault.empty())
-        task.refusal = bad_record{fmt::format("line {}: {}", source.line, source.fault)};
+        task.refusal = bad_record{std::format("line {}: {}", source.line, source.fault)};
     if (task.refusal || options_.reading.format != input_format::jsonl)
         return task;
     if (const std::optional<line_fault> fault = json_.read(source.body)) {
         task.refusal = bad_record{
-            fmt::format("line {}, column {}: {}", source.line, column_of(source.body, fault->at),
+            std::format("line {}, column {}: {}", source.line, column_of(source.body, fault->at),
                         fault->text),
             fault->is_record
                 ? "to publish each JSON record as a body, use --records instead of --jsonl"
@@ -290,7 +290,7 @@ input_task input_loop::parse_record(const record& source) {
 
 bad_record input_loop::make_refusal(const tracked_task& task, std::error_code fault) const {
     return {.problem =
-                fmt::format("{}: {}", label_of(task, options_.input),
+                std::format("{}: {}", label_of(task, options_.input),
                             fault == std::errc::file_too_large ? "it is larger than --max-size"
                                                                : fault.message()),
             .is_malformed = false};

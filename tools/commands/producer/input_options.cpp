@@ -7,9 +7,8 @@
 #include <common/input/csv_scanner.hpp>
 #include <common/units/size.hpp>
 
-#include <fmt/format.h>
-
 #include <algorithm>
+#include <format>
 
 namespace taskwire::tools::producer {
 
@@ -20,7 +19,7 @@ constexpr std::uint64_t body_size_max_default = std::uint64_t{128} << 20U;
 std::string parse_separator(const std::string& text, char& out) {
     const bool is_tab = text == "tab" || text == "\\t";
     if (!is_tab && (text.size() != 1 || text.find_first_of("\"\r\n") == 0))
-        return fmt::format("'{}' is not one ASCII character such as ';', nor tab", text);
+        return std::format("'{}' is not one ASCII character such as ';', nor tab", text);
     out = is_tab ? '\t' : text.front();
     return {};
 }
@@ -30,12 +29,12 @@ std::string parse_columns(const std::string& text, std::vector<std::string>& out
     csv_scanner scanner({','}, 1);
     const csv_row* const row = scanner.scan(text, true);
     if (row == nullptr || !row->fault.empty() || row->size < text.size() || !is_utf8(text))
-        return fmt::format("'{}' is not a list of names such as id,path,size", text);
+        return std::format("'{}' is not a list of names such as id,path,size", text);
     out.clear();
     for (const std::string& cell : row->cells) {
         const std::string_view name = trimmed(cell);
         if (name.empty() || std::ranges::count(out, name) > 0)
-            return fmt::format("name {} is empty, or is given twice", out.size() + 1);
+            return std::format("name {} is empty, or is given twice", out.size() + 1);
         out.emplace_back(name);
     }
     return {};
@@ -64,7 +63,7 @@ void check_csv_options(const command_line& line, const input_options& options) {
     for (const char* each :
          {"--separator", "--header-line", "--no-header", "--columns", "--ragged", "--quoting"})
         if (options.format != input_format::csv && line.typed.contains(each))
-            throw usage_error(fmt::format("{} needs --csv", each));
+            throw usage_error(std::format("{} needs --csv", each));
     if (!options.is_structured() && line.typed.contains("--encoding"))
         throw usage_error("--encoding needs --csv or --records; lines are published byte for byte");
     if (options.csv.lacks_header && options.csv.header_line)
@@ -152,13 +151,13 @@ void complete_input(const command_line& line, const raw_input& raw, input_option
     const bool has_records =
         raw.records || (has_other_format ? line.typed : line.given).contains("--records-at");
     if (int{raw.csv} + int{has_records} + int{raw.jsonl} > 1)
-        throw usage_error(fmt::format("give only one of --csv, {} and --jsonl",
+        throw usage_error(std::format("give only one of --csv, {} and --jsonl",
                                       has_records && !raw.records ? "--records-at" : "--records"));
     using enum input_format;
     out.format = raw.csv ? csv : has_records ? json_records : raw.jsonl ? jsonl : plain;
     if (out.is_structured() && (raw.lines || raw.null || raw.whole || delimited)) {
         throw usage_error(
-            fmt::format("{} cannot be combined with --lines, --null, --delimiter or --whole{}",
+            std::format("{} cannot be combined with --lines, --null, --delimiter or --whole{}",
                         option_of(out), raw.csv && delimited ? "; did you mean --separator?" : ""));
     }
     check_csv_options(line, out);

@@ -11,14 +11,13 @@
 #include <queues/broker/work_queue_name.hpp>
 #include <queues/management/api_url.hpp>
 
-#include <fmt/format.h>
-
 #include <unistd.h>
 
 #include <algorithm>
 #include <array>
 #include <charconv>
 #include <cstdlib>
+#include <format>
 
 namespace taskwire::tools::producer {
 
@@ -80,7 +79,7 @@ option_group delivery_options(producer_options& out, raw_options& raw) {
     const auto parse_both = [](const std::string& text, producer_options& to) {
         return parse_window(text, to.window_count, to.window_bytes);
     };
-    const std::string window = fmt::format("{},{}", out.window_count, spell_size(out.window_bytes));
+    const std::string window = std::format("{},{}", out.window_count, spell_size(out.window_bytes));
     return {
         "Delivery",
         {{"-W,--window", takes::parsed("N[,SIZE]", out, parse_both, window),
@@ -151,15 +150,15 @@ void check_properties(const raw_options& raw, producer_options& out) {
     for (const std::string& each : raw.headers) {
         const std::size_t equals = each.find('=');
         if (equals == std::string::npos || equals == 0)
-            throw usage_error(fmt::format("--header: '{}' is not of the form NAME=VALUE", each));
+            throw usage_error(std::format("--header: '{}' is not of the form NAME=VALUE", each));
         properties.headers.emplace_back(each.substr(0, equals), each.substr(equals + 1));
         const std::string& name = properties.headers.back().first;
         if (name.size() > short_string_size_max)
-            throw usage_error(fmt::format("--header: a name must not be longer than {} bytes",
+            throw usage_error(std::format("--header: a name must not be longer than {} bytes",
                                           short_string_size_max));
         if (name == "CC" || name == "BCC")
             throw usage_error(
-                fmt::format("--header: the broker accepts {} only as a list; use --{}", name,
+                std::format("--header: the broker accepts {} only as a list; use --{}", name,
                             name == "CC" ? "cc" : "bcc"));
     }
     const auto variable = [](const char* name) {
@@ -209,10 +208,10 @@ void check_target(const command_line& line, const raw_options& raw, producer_opt
     }
     if (out.reading.is_structured() && is_data_file(out.queue))
         throw usage_error(
-            fmt::format("{0} reads stdin, but '{1}' stands in place of QUEUE: write QUEUE < {1}",
+            std::format("{0} reads stdin, but '{1}' stands in place of QUEUE: write QUEUE < {1}",
                         option_of(out.reading), out.queue));
     if (out.reading.format != input_format::plain && out.input != input_kind::standard_input)
-        throw usage_error(fmt::format("{} reads stdin, and takes no BODY or --file: write < FILE",
+        throw usage_error(std::format("{} reads stdin, and takes no BODY or --file: write < FILE",
                                       option_of(out.reading)));
 }
 
@@ -251,11 +250,11 @@ void check_waiting(const command_line& line, const producer_options& out) {
     for (const char* each :
          {"--keep-order", "--wait-timeout", "--wait-grace", "--reply-queue-type"})
         if (!out.waits && line.typed.contains(each))
-            throw usage_error(fmt::format("{} needs --wait", each));
+            throw usage_error(std::format("{} needs --wait", each));
     for (const char* each : {"--reply-to", "--correlation-id"})
         if (out.waits && line.typed.contains(each))
             throw usage_error(
-                fmt::format("{} cannot be combined with --wait, which sets it", each));
+                std::format("{} cannot be combined with --wait, which sets it", each));
     if (out.waits && (!out.properties.cc.empty() || !out.properties.bcc.empty()))
         throw usage_error(
             "--wait cannot be combined with --cc or --bcc, because each copy would reply");
@@ -298,7 +297,7 @@ std::string parse_window(const std::string& text, std::size_t& count, std::size_
     const char* end = text.data() + comma;
     const auto [stop, fault] = std::from_chars(text.data(), end, number);
     if (fault != std::errc{} || stop != end || number == 0)
-        return fmt::format("'{}' is not N or N,SIZE with N at least 1", text);
+        return std::format("'{}' is not N or N,SIZE with N at least 1", text);
     std::uint64_t size = bytes;
     if (comma < text.size())
         if (std::string wrong = parse_size(std::string_view{text}.substr(comma + 1), size);

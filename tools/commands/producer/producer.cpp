@@ -3,11 +3,11 @@
 #include <queues/broker/errors.hpp>
 
 #include <asio/co_spawn.hpp>
-#include <fmt/format.h>
 
 #include <unistd.h>
 
 #include <algorithm>
+#include <format>
 #include <utility>
 
 namespace taskwire::tools::producer {
@@ -101,7 +101,7 @@ asio::awaitable<void> producer::work() {
         client_ = co_await pool_.open_client(purpose::main, make_client_options());
         watch_.on_opened();
         client_.wait_closed([this](const close_reason& why) { on_closed(why); });
-        says_.detail(fmt::format("connected to {} as '{}', vhost '{}'", pool_.latest_host(),
+        says_.detail(std::format("connected to {} as '{}', vhost '{}'", pool_.latest_host(),
                                  context_.user, context_.vhost));
         std::function<asio::awaitable<void>()> prepare = [this] { return find_target(); };
         co_await watch_.repeat_until_done(std::move(prepare));

@@ -6,9 +6,8 @@
 #include <queues/broker/queue_stats.hpp>
 #include <queues/broker/queues.hpp>
 
-#include <fmt/format.h>
-
 #include <cstdint>
+#include <format>
 #include <vector>
 
 namespace taskwire::tools::producer {
@@ -29,7 +28,7 @@ asio::awaitable<void> publish_target::set_up(client on) {
     const bool found = co_await exchange_may_exist(on, *options_.exchange);
     if (!found)
         report_.fail(advise(reply_code::not_found,
-                            fmt::format("no exchange '{}' in vhost", *options_.exchange),
+                            std::format("no exchange '{}' in vhost", *options_.exchange),
                             context_));
 }
 
@@ -70,7 +69,7 @@ asio::awaitable<void> publish_target::find_queue(client on) {
     const std::string failed_queue = failed_queue_of(options_.queue);
     co_await create_failed_queue(on, failed_queue);
     co_await create_work_queue(on, options_.queue, options_.shared.type, failed_queue);
-    log_.info(fmt::format("created {} queue '{}', with '{}' for tasks that fail",
+    log_.info(std::format("created {} queue '{}', with '{}' for tasks that fail",
                           options_.shared.type == queue_type::quorum ? "quorum" : "classic",
                           options_.queue, failed_queue));
 }
@@ -95,7 +94,7 @@ asio::awaitable<void> publish_target::prepare_delay_queues(client on, task_start
             const bool is_forbidden = fault.code() == reply_code::access_refused;
             if (!is_forbidden)
                 throw;
-            log_.detail(fmt::format("no permission to declare '{}'; using the existing queue",
+            log_.detail(std::format("no permission to declare '{}'; using the existing queue",
                                     rung.name()));
         }
         if (!difference.empty()) {
@@ -129,7 +128,7 @@ asio::awaitable<void> publish_target::find_copied_queues(client on) {
         const bool found = co_await may_exist(on, name);
         if (!found && !report_.has_failed())
             report_.fail(
-                advise(reply_code::not_found, fmt::format("no queue '{}'", name), context_));
+                advise(reply_code::not_found, std::format("no queue '{}'", name), context_));
     }
 }
 
@@ -147,13 +146,13 @@ asio::awaitable<void> publish_target::check_for_moved_tasks(client on, std::uint
         const auto failed = co_await count_ready(on, failed_queue);
         const broker_facts facts = co_await broker_facts_of(on);
         if (work->ready + failed.value_or(0) >= confirmed)
-            log_.warning(fmt::format(
+            log_.warning(std::format(
                 "'{}' holds only {} of {} tasks; a policy with a length limit moved the others to "
                 "'{}', where they do not run; this policy prevents that: {}",
                 options_.queue, work->ready, confirmed, failed_queue,
                 safe_policy(options_.queue, context_.vhost, facts)));
     } catch (const error& fault) {
-        log_.detail(fmt::format("cannot check '{}': {}", options_.queue, fault.what()));
+        log_.detail(std::format("cannot check '{}': {}", options_.queue, fault.what()));
     }
 }
 

@@ -3,8 +3,6 @@
 #include <common/cli/usage_error.hpp>
 #include <common/io/descriptor.hpp>
 
-#include <fmt/format.h>
-
 #include <fcntl.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -13,6 +11,7 @@
 #include <cerrno>
 #include <chrono>
 #include <filesystem>
+#include <format>
 #include <utility>
 
 namespace taskwire::tools::producer {
@@ -65,7 +64,7 @@ void rejects_file::open(const producer_options& options, const asio::any_io_exec
                         handlers tell) {
     const std::string& path = options.rejects;
     if (is_input(options, path))
-        throw usage_error(fmt::format("--rejects: {} is also the input", path));
+        throw usage_error(std::format("--rejects: {} is also the input", path));
     tell_ = std::move(tell);
     is_from_pipe_ = options.input == input_kind::standard_input && is_pollable(STDIN_FILENO);
     std::error_code fault;
@@ -80,7 +79,7 @@ void rejects_file::open(const producer_options& options, const asio::any_io_exec
         fault = why.code();
     }
     if (fault)
-        throw usage_error(fmt::format("--rejects: cannot write {}: {}", path, fault.message()),
+        throw usage_error(std::format("--rejects: cannot write {}: {}", path, fault.message()),
                           exit_code::no_input);
     if (kept_)
         return;

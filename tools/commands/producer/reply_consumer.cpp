@@ -4,8 +4,8 @@
 #include <queues/broker/publishing.hpp>
 
 #include <asio/detached.hpp>
-#include <fmt/format.h>
 
+#include <format>
 #include <utility>
 #include <variant>
 
@@ -80,18 +80,18 @@ void reply_consumer::on_attempt(const reply_queues::address& queue, const failur
     if (!outcome) {
         names_.insert(queue.name);
         if (unavailable_since_.erase(queue.name) > 0)
-            log_.info(fmt::format("queue '{}' is back", queue.name));
-        return log_.detail(fmt::format("replies go to '{}'", queue.name));
+            log_.info(std::format("queue '{}' is back", queue.name));
+        return log_.detail(std::format("replies go to '{}'", queue.name));
     }
     if (!is_open_)
         return on_lost(queue, outcome);
     if (!is_away(error{outcome}))
         return;
     if (const close_reason reason = reason_of(outcome); reason.by_peer)
-        unavailable_answer_ = fmt::format(" (the broker said: {})", parse_refusal(reason).words);
+        unavailable_answer_ = std::format(" (the broker said: {})", parse_refusal(reason).words);
     const time_point now = std::chrono::steady_clock::now();
     const auto [since, is_first] = unavailable_since_.emplace(queue.name, now);
-    const std::string problem = fmt::format("the reply queue '{}' is unavailable", queue.name);
+    const std::string problem = std::format("the reply queue '{}' is unavailable", queue.name);
     const auto limit = client_options_.recovery.reconnect_for;
     if (limit && now - since->second >= *limit && handlers_.is_awaited_up_to(queue.last_call))
         give_up({problem + unavailable_answer_,
@@ -103,7 +103,7 @@ void reply_consumer::on_attempt(const reply_queues::address& queue, const failur
 void reply_consumer::on_lost(const reply_queues::address& queue, const failure& cause) {
     context_.queue = queue.name;
     if (cause.code == reply_code::not_found && is_open_)
-        give_up({fmt::format("the reply queue '{}' was deleted, or has expired", queue.name), {}});
+        give_up({std::format("the reply queue '{}' was deleted, or has expired", queue.name), {}});
     else
         give_up(advise(error{cause}, context_));
 }

@@ -4,16 +4,17 @@
 #include <common/cli/shell_word.hpp>
 #include <common/cli/suggested_command.hpp>
 #include <common/console/progress.hpp>
+#include <common/encoding/text.hpp>
 #include <common/io/escalate.hpp>
 #include <common/task_format/format.hpp>
 #include <common/units/duration.hpp>
 
 #include <asio/co_spawn.hpp>
-#include <fmt/format.h>
 
 #include <unistd.h>
 
 #include <charconv>
+#include <format>
 #include <utility>
 #include <vector>
 
@@ -104,17 +105,17 @@ void result_collector::on_missing(const std::string& likely_cause, bool is_lost)
         return labels.size() == named_task_count_max;
     });
     if (ledger_.awaited_count() > labels.size())
-        labels.push_back(fmt::format("and {} more", ledger_.awaited_count() - labels.size()));
+        labels.push_back(std::format("and {} more", ledger_.awaited_count() - labels.size()));
     // The key changes only after a loss. Otherwise, when a batch of tasks was moved to another
     // queue, the warning would be repeated after each of their results.
     if (!is_lost)
         return log_.warning_once(
-            fmt::format("missing {}", lost_count_),
-            fmt::format("missing from '{}': {}; {}; waiting another {} (--wait-grace)",
-                        options_.queue, fmt::join(labels, ", "), likely_cause,
+            std::format("missing {}", lost_count_),
+            std::format("missing from '{}': {}; {}; waiting another {} (--wait-grace)",
+                        options_.queue, joined(labels, ", "), likely_cause,
                         spell_duration(options_.wait_grace)));
     log_.error(
-        fmt::format("gone from '{}' without a result: {}", options_.queue, fmt::join(labels, ", ")),
+        std::format("gone from '{}' without a result: {}", options_.queue, joined(labels, ", ")),
         likely_cause);
     lost_count_ += ledger_.awaited_count();
     ledger_.stop_waiting();
@@ -129,7 +130,7 @@ void result_collector::on_reply(const delivery& reply) {
     silence_.on_reply(status.error.has_value());
     ++(status.error ? counts_.failed : counts_.done);
     if (status.error)
-        log_.error(fmt::format("{} failed: {}", label_of(ledger_.task(number), options_.input),
+        log_.error(std::format("{} failed: {}", label_of(ledger_.task(number), options_.input),
                                *status.error));
     if (ledger_.fault()) {
         give_up("cannot write results to a temporary file: " + ledger_.fault().message(),
@@ -202,10 +203,10 @@ result_counts result_collector::finish() {
             notes.emplace_back(
                 "tasks that are still in the queue will run anyway, unless you cancel them" +
                 describe_cancel(options_, replies_.names()));
-        log_.error(printed_.missing == 1 ? fmt::format("the result of {} is missing", label)
-                                         : fmt::format("{} results are missing, starting with {}",
+        log_.error(printed_.missing == 1 ? std::format("the result of {} is missing", label)
+                                         : std::format("{} results are missing, starting with {}",
                                                        printed_.missing, label),
-                   fmt::format("{}", fmt::join(notes, "; ")));
+                   joined(notes, "; "));
     }
     return printed_;
 }

@@ -6,8 +6,9 @@
 
 #include <taskwire/printable.hpp>
 
-#include <fmt/format.h>
 #include <nlohmann/json.hpp>
+
+#include <format>
 
 namespace taskwire::tools::producer {
 
@@ -40,13 +41,13 @@ nlohmann::ordered_json identify(const tracked_task& task) {
 std::string label_of(const tracked_task& task, input_kind input) {
     switch (input) {
     case input_kind::files:
-        return fmt::format("task {} ({})", task.number, task.file);
+        return std::format("task {} ({})", task.number, task.file);
     case input_kind::standard_input:
-        return fmt::format("task {} (line {})", task.number, task.line);
+        return std::format("task {} (line {})", task.number, task.line);
     case input_kind::bodies:
         break;
     }
-    return fmt::format("task {}", task.number);
+    return std::format("task {}", task.number);
 }
 
 std::string print_line(print_choice choice, const tracked_task& task) {

@@ -8,13 +8,12 @@
 #include <common/cli/usage_error.hpp>
 #include <common/io/descriptor.hpp>
 
-#include <fmt/format.h>
-
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include <cerrno>
 #include <cstdio>
+#include <format>
 
 namespace taskwire::tools::producer {
 
@@ -35,7 +34,7 @@ void check_files(const producer_options& options) {
     for (const std::string& path : options.files)
         if (::access(path.c_str(), R_OK) != 0)
             throw usage_error(
-                fmt::format("cannot read {}: {}", path,
+                std::format("cannot read {}: {}", path,
                             std::error_code(errno, std::generic_category()).message()),
                 exit_code::no_input);
 }
@@ -67,7 +66,7 @@ int run(const invocation& call) {
     if (is_terminal && options.reading.is_structured())
         throw usage_error("no tasks to publish: redirect a file to stdin with < FILE");
     if (is_terminal && !options.may_only_create)
-        throw usage_error(fmt::format("no tasks to publish: give a BODY{}, or pipe tasks to stdin",
+        throw usage_error(std::format("no tasks to publish: give a BODY{}, or pipe tasks to stdin",
                                       options.is_dry_run ? " after QUEUE" : ""));
     if (is_terminal) {
         options.input = input_kind::bodies; // there are none

@@ -3,8 +3,7 @@
 #include <common/console/progress.hpp>
 #include <common/console/summary.hpp>
 
-#include <fmt/format.h>
-
+#include <format>
 #include <utility>
 
 namespace taskwire::tools::producer {
@@ -16,7 +15,7 @@ constexpr const char* run_again =
     "you can run the command again: nothing is lost, but some tasks may be published twice";
 
 std::string count_of(std::uint64_t number) {
-    return number == 1 ? "1 task" : fmt::format("{} tasks", number);
+    return number == 1 ? "1 task" : std::format("{} tasks", number);
 }
 
 } // namespace
@@ -35,11 +34,11 @@ void run_report::on_returned(const tracked_task& task, std::string_view broker_t
     const bool has_own_key = options_.reading.format == input_format::jsonl;
     if (options_.exchange)
         on_unconfirmed(
-            task, fmt::format("exchange '{}' routes key '{}' to no queue ({})", *options_.exchange,
+            task, std::format("exchange '{}' routes key '{}' to no queue ({})", *options_.exchange,
                               has_own_key ? task.routing_key : options_.routing_key, broker_text));
     else
         on_unconfirmed(task,
-                       fmt::format("there is no queue '{}' ({})",
+                       std::format("there is no queue '{}' ({})",
                                    task.routing_key.empty() ? options_.queue : task.routing_key,
                                    broker_text));
 }
@@ -58,7 +57,7 @@ void run_report::on_nacked(const tracked_task& task) {
 
 void run_report::on_unconfirmed(const tracked_task& task, std::string_view cause,
                                 std::string_view remedy) {
-    print_task_error(fmt::format("{}: {}", label_of(task, options_.input), cause), remedy);
+    print_task_error(std::format("{}: {}", label_of(task, options_.input), cause), remedy);
 }
 
 void run_report::print_task_error(std::string_view problem, std::string_view remedy) {
@@ -75,7 +74,7 @@ void run_report::fail(const advice& cause) {
 }
 
 void run_report::on_interrupted(advice cause, bool is_fatal) {
-    cause.problem += fmt::format("; {} unconfirmed", count_of(ledger_.outstanding()));
+    cause.problem += std::format("; {} unconfirmed", count_of(ledger_.outstanding()));
     if (is_fatal)
         fail(cause);
     else
@@ -85,17 +84,17 @@ void run_report::on_interrupted(advice cause, bool is_fatal) {
 void run_report::on_output_failure(std::string_view output, std::string_view cause,
                                    std::string_view remedy) {
     end_.output_failed = true;
-    log_.error(fmt::format("cannot write to {}: {}", output, cause), remedy);
+    log_.error(std::format("cannot write to {}: {}", output, cause), remedy);
 }
 
 void run_report::on_lost_rejects(std::uint64_t count) {
     log_.error(
-        fmt::format("{} that were not confirmed are not in {}", count_of(count), options_.rejects));
+        std::format("{} that were not confirmed are not in {}", count_of(count), options_.rejects));
 }
 
 void run_report::on_first_signal() {
     if (ledger_.outstanding() > 0)
-        log_.info(fmt::format("waiting for {} to be confirmed; a second signal exits immediately",
+        log_.info(std::format("waiting for {} to be confirmed; a second signal exits immediately",
                               count_of(ledger_.outstanding())));
 }
 
@@ -117,12 +116,12 @@ std::string run_report::render_progress(bool is_connected, std::size_t width) {
 
 std::string run_report::describe_unread(std::uint64_t last_line) const {
     if (total_ && options_.input != input_kind::standard_input)
-        return fmt::format("stopped; {} not sent", count_of(*total_ - last_line));
+        return std::format("stopped; {} not sent", count_of(*total_ - last_line));
     if (const std::uint64_t unsent = ledger_.counts().unsent; unsent > 0)
-        return fmt::format("stopped; {} that had been read can be found in {}; the input after "
+        return std::format("stopped; {} that had been read can be found in {}; the input after "
                            "line {} was not read",
                            count_of(unsent), options_.rejects, last_line);
-    return last_line > 0 ? fmt::format("stopped after line {}; the rest was not sent", last_line)
+    return last_line > 0 ? std::format("stopped after line {}; the rest was not sent", last_line)
                          : "stopped before the first line; nothing was sent";
 }
 
@@ -138,10 +137,10 @@ int run_report::finish(const input_loop& input, const result_counts& results) {
     if (!input.is_finished())
         log_.info(describe_unread(counts.unsent > 0 ? input.last_kept_line() : input.last_line()));
     if (repeated_count_ > 0)
-        log_.warning(fmt::format("{} had to be published again, and may run twice",
+        log_.warning(std::format("{} had to be published again, and may run twice",
                                  count_of(repeated_count_)));
     if (const std::uint64_t late = ledger_.confirmed_by_reply_count(); late > 0)
-        log_.warning(fmt::format("{} had no confirm in time, but ran and returned a result",
+        log_.warning(std::format("{} had no confirm in time, but ran and returned a result",
                                  count_of(late)));
     const auto time_until = [start = *started_at_](clock::time_point end) {
         return std::chrono::duration_cast<std::chrono::milliseconds>(end - start);

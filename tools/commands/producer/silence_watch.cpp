@@ -3,9 +3,8 @@
 #include <common/task_format/roll_call.hpp>
 #include <queues/broker/queues.hpp>
 
-#include <fmt/format.h>
-
 #include <algorithm>
+#include <format>
 #include <optional>
 #include <set>
 #include <utility>
@@ -75,7 +74,7 @@ asio::awaitable<void> silence_watch::read_baseline() {
         const auto length = co_await count_ready(replies_.connection(), name);
         detector_.set_baseline(name, length.value_or(0));
     } catch (const error& fault) {
-        log_.detail(fmt::format("cannot count the failed tasks: {}", fault.what()));
+        log_.detail(std::format("cannot count the failed tasks: {}", fault.what()));
     }
 }
 
@@ -158,7 +157,7 @@ asio::awaitable<void> silence_watch::check() {
     if (found.state == verdict::kind::missing)
         on_missing_(found.reason, false);
     else if (found.state == verdict::kind::unknown)
-        log_.warning_once(fmt::format(
+        log_.warning_once(std::format(
             "cannot know whether results can still come: {}; still waiting", found.reason));
     else
         log_.detail("no reply yet; the tasks may be ready, running or waiting for a retry");
@@ -200,11 +199,11 @@ void silence_watch::explain_silence(const stats::queue_status& queue) {
     for (const worker_report& each : queue.workers)
         if (!each.replies)
             log_.warning_once("--reply",
-                              fmt::format("worker {}:{} lacks --reply, so its tasks give no result",
+                              std::format("worker {}:{} lacks --reply, so its tasks give no result",
                                           each.host, each.pid));
     if (queue.waiting > 0U && std::ranges::none_of(queue.workers, &worker_report::replies))
         log_.warning_once("--reply",
-                          fmt::format("waiting for the retries and delayed tasks of '{}'; if they "
+                          std::format("waiting for the retries and delayed tasks of '{}'; if they "
                                       "are not from this run, the workers may lack --reply",
                                       queue.queue));
 }

@@ -3,10 +3,12 @@
 #include <common/cli/failed_queue_option.hpp>
 #include <common/cli/shell_word.hpp>
 #include <common/cli/takes.hpp>
+#include <common/encoding/text.hpp>
 #include <queues/admin/session.hpp>
 #include <queues/stats/status_text.hpp>
 
-#include <fmt/format.h>
+#include <format>
+#include <span>
 
 #include <unistd.h>
 
@@ -64,7 +66,7 @@ std::string spell_selection(const purge_options& options, stats::count ready, st
         parts.push_back(stats::spell_count(waiting) + " waiting");
     if (options.takes_failed)
         parts.push_back(stats::spell_count(failed) + " failed");
-    return fmt::format("{}{}{}", fmt::join(parts.begin(), parts.end() - 1, ", "),
+    return std::format("{}{}{}", joined(std::span{parts}.first(parts.size() - 1), ", "),
                        parts.size() > 1 ? " and " : "", parts.back());
 }
 
@@ -87,9 +89,9 @@ asio::awaitable<void> purge(session& session, stats::status_reader& reader,
         throw advice_error(*status.problem);
     if ((options.takes_waiting && !status.waiting) || (options.takes_failed && !status.failed))
         throw advice_error(
-            {fmt::format("nothing was deleted: {}", fmt::join(status.notes, "; ")), {}});
+            {std::format("nothing was deleted: {}", joined(status.notes, "; ")), {}});
     if (!options.is_confirmed) {
-        const std::string question = fmt::format(
+        const std::string question = std::format(
             "{}\ndelete the {} tasks of '{}'?", stats::render_text(found),
             spell_selection(options, status.ready, status.waiting, status.failed), status.queue);
         co_await session.require_confirmation(question, "nothing was deleted");
@@ -109,7 +111,7 @@ asio::awaitable<void> purge(session& session, stats::status_reader& reader,
     const std::uint64_t ready = co_await purge_queues(reader.connection(), names);
     const std::uint64_t failed = co_await purge_queues(reader.connection(), failed_queues);
     session.log().plain(
-        fmt::format("deleted {} tasks", spell_selection(options, ready, waiting, failed)));
+        std::format("deleted {} tasks", spell_selection(options, ready, waiting, failed)));
     if (options.takes_waiting && options.is_confirmed)
         session.report_unchecked(found);
     if (const std::string held = stats::describe_held_tasks(status);
@@ -117,11 +119,11 @@ asio::awaitable<void> purge(session& session, stats::status_reader& reader,
         session.log().warning(held);
     if (!options.takes_ready && status.ready > 0U)
         session.log().important_warning(
-            fmt::format("'{}' still has {}; --ready deletes those too", status.queue,
+            std::format("'{}' still has {}; --ready deletes those too", status.queue,
                         stats::count_of(status.ready.value_or(0), "ready task")));
     if (!options.takes_waiting && status.waiting.value_or(0) > 0)
         session.log().info(
-            fmt::format("'{}' still has {} waiting for a retry or a delay; --waiting "
+            std::format("'{}' still has {} waiting for a retry or a delay; --waiting "
                         "deletes those too",
                         status.queue, stats::count_of(status.waiting.value_or(0), "task")));
 }
@@ -129,7 +131,7 @@ asio::awaitable<void> purge(session& session, stats::status_reader& reader,
 /// `setting` comes from a file or the environment, which the workers of other queues may share.
 void refuse_shared_failed_queue(const std::string& setting, const std::string& queue) {
     if (!setting.empty() && !is_failure_action(setting) && setting != failed_queue_of(queue))
-        throw usage_error(fmt::format(
+        throw usage_error(std::format(
             "'{0}' may also have the failed tasks of other queues. To delete only those of '{1}', "
             "use 'taskwire failed {2} rm all'; to delete all, add --failed-queue {3}",
             setting, queue, shell_word(queue), shell_word(setting)));

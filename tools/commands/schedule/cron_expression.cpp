@@ -5,10 +5,9 @@
 #include <common/units/duration.hpp>
 #include <common/units/number.hpp>
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <array>
+#include <format>
 
 namespace taskwire::tools::schedule {
 
@@ -51,7 +50,7 @@ std::uint64_t parse_value(std::string_view text, const cron_field& field) {
         if (take_word(words).starts_with(in_lower_case(text)) && text.size() >= 3)
             return value;
     if (!parse_number(text, field.range, value).empty())
-        throw usage_error(fmt::format(
+        throw usage_error(std::format(
             "{}: '{}' is not a number from {} to {}{}{:.3}", field.name, text, field.range.min,
             field.range.max, field.words.empty() ? "" : " or a name such as ", field.words));
     return value;
@@ -71,7 +70,7 @@ number_range parse_range(std::string_view text, bool has_step, const cron_field&
         return {first, last};
     if (last == 0 && field.range.max == last_sunday)
         return {first, last_sunday};
-    throw usage_error(fmt::format("{}: the range '{}' runs backwards; write {}-{},{}-{}",
+    throw usage_error(std::format("{}: the range '{}' runs backwards; write {}-{},{}-{}",
                                   field.name, text, first, field.range.max, field.range.min, last));
 }
 
@@ -83,14 +82,14 @@ std::optional<std::size_t> parse_relative_day(std::string_view text, const cron_
         return cron_pattern::last_day;
     if (&field == &day_field && (lowered.starts_with("l-") || lowered.ends_with("-l")))
         throw usage_error(
-            fmt::format("day of month: '{}' is not supported; L takes no offset or range", text));
+            std::format("day of month: '{}' is not supported; L takes no offset or range", text));
     if (&field != &weekday_field)
         return std::nullopt;
     std::uint64_t week = cron_pattern::last_week;
     const std::size_t hash = text.find('#');
     const bool has_week = hash != std::string_view::npos;
     if (lowered == "l" || (has_week && !parse_number(text.substr(hash + 1), {1, 5}, week).empty()))
-        throw usage_error(fmt::format("day of week: '{}' is not like fri#1 to fri#5, or friL for "
+        throw usage_error(std::format("day of week: '{}' is not like fri#1 to fri#5, or friL for "
                                       "the last Friday of the month",
                                       text));
     if (has_week)
@@ -107,7 +106,7 @@ std::optional<std::size_t> parse_relative_day(std::string_view text, const cron_
 cron_pattern::values parse_field(const std::string& text, const cron_field& field) {
     if (text.empty())
         throw usage_error(
-            fmt::format("{} is missing: WHEN has five fields, as in '30 2 * * *'", field.name));
+            std::format("{} is missing: WHEN has five fields, as in '30 2 * * *'", field.name));
     const number_range steps{1, field.range.max - field.range.min + 1};
     const std::string list = text + ",";
     cron_pattern::values values;
@@ -121,7 +120,7 @@ cron_pattern::values parse_field(const std::string& text, const cron_field& fiel
         const number_range range = parse_range(take_until(item, "/"), has_step, field);
         std::uint64_t step = 1;
         if (has_step && !parse_number(item, steps, step).empty())
-            throw usage_error(fmt::format("{}: the step '{}' is not a number from 1 to {}; for "
+            throw usage_error(std::format("{}: the step '{}' is not a number from 1 to {}; for "
                                           "other intervals use @every",
                                           field.name, item, steps.max));
         for (std::uint64_t value = range.min; value <= range.max; value += step)
@@ -137,7 +136,7 @@ cron_pattern take_pattern(std::string_view& text) {
         std::string word(take_word(text));
         if (word == "?" && &cron_fields[field] != &day_field &&
             &cron_fields[field] != &weekday_field)
-            throw usage_error(fmt::format("{}: '?' is only for days; WHEN has five fields, without "
+            throw usage_error(std::format("{}: '?' is only for days; WHEN has five fields, without "
                                           "seconds or a year",
                                           cron_fields[field].name));
         if (word == "?")
@@ -164,7 +163,7 @@ std::chrono::seconds parse_period(std::string_view text) {
     const bool is_time = parse_positive_duration(in_lower_case(text), time).empty();
     const auto period = std::chrono::floor<std::chrono::seconds>(time);
     if (!is_time || period != time)
-        throw usage_error(fmt::format(
+        throw usage_error(std::format(
             "@every: '{}' is not a time in whole seconds, such as 1s, 5m or 1h30m", text));
     return period;
 }
@@ -212,7 +211,7 @@ std::string check_weekday_numbers(const std::string& expression) {
         return {};
     std::string as_cron = expression;
     std::ranges::replace(as_cron, '?', '*');
-    return fmt::format("day of week: '{}' is ambiguous beside '?'; write '{}' if 1 is Sunday, as "
+    return std::format("day of week: '{}' is ambiguous beside '?'; write '{}' if 1 is Sunday, as "
                        "in Quartz, or '{}' if 1 is Monday",
                        weekdays, named, as_cron);
 }
@@ -227,7 +226,7 @@ recurrence take_recurrence(std::string_view& text, const zone& local) {
     for (auto [nickname, fields] : nicknames)
         if (in_lower_case(word) == nickname)
             return {take_pattern(fields), local};
-    throw usage_error(fmt::format(
+    throw usage_error(std::format(
         "'{}' is not one of @hourly, @daily, @weekly, @monthly, @yearly and @every TIME", word));
 }
 

@@ -7,10 +7,9 @@
 #include <common/task_format/format.hpp>
 #include <common/units/time_zone.hpp>
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <cctype>
+#include <format>
 #include <map>
 
 namespace taskwire::tools::schedule {
@@ -45,7 +44,7 @@ std::string_view take_name(std::string_view& text) {
     const std::string_view quote = text.substr(0, 1);
     text.remove_prefix(1);
     if (!text.contains(quote))
-        throw usage_error(fmt::format("the closing {} is missing", quote));
+        throw usage_error(std::format("the closing {} is missing", quote));
     const std::string_view name = take_until(text, quote);
     skip_blanks(text);
     return name;
@@ -63,7 +62,7 @@ std::string_view take_entry_name(std::string_view& line) {
         colon = line.substr(0, line.find_first_of("*@")).find(':');
     if (colon == std::string_view::npos || colon == 0)
         throw usage_error(
-            fmt::format("'{}' is neither WHEN nor a name with a colon; a line is like "
+            std::format("'{}' is neither WHEN nor a name with a colon; a line is like "
                         "nightly: 30 2 * * * QUEUE BODY",
                         take_word(line)));
     const std::string_view name = line.substr(0, colon);
@@ -77,7 +76,7 @@ void check_entry_name(std::string_view name) {
     };
     if (name.size() > entry_name_size_max || name.ends_with(':') ||
         !std::ranges::all_of(name, is_allowed))
-        throw usage_error(fmt::format("NAME: '{}' is not a word of up to {} ASCII letters, digits "
+        throw usage_error(std::format("NAME: '{}' is not a word of up to {} ASCII letters, digits "
                                       "and _-.: such as nightly-backup",
                                       name, entry_name_size_max));
 }
@@ -114,12 +113,12 @@ entry parse_line(std::string_view line, const zone& local, std::vector<std::stri
     const std::string queue(take_name(rest));
     if (!is_quoted && (queue == "?" || may_continue(expression, queue)))
         throw usage_error(
-            fmt::format("QUEUE: '{}' looks like a part of WHEN, which has five fields or is like "
+            std::format("QUEUE: '{}' looks like a part of WHEN, which has five fields or is like "
                         "@every 1h30m; if it is the queue, put it in quotes",
                         queue));
     check_scheduled_queue(queue);
     if (const std::string_view doubt = doubt_about(queue, rest); !doubt.empty() && !is_quoted)
-        doubts.push_back(fmt::format(
+        doubts.push_back(std::format(
             "QUEUE '{}' looks like {}. If it is the queue, put it in quotes", queue, doubt));
     if (rest.ends_with(' ') || rest.ends_with('\t'))
         doubts.emplace_back("BODY ends in a blank, which becomes part of the task");
@@ -135,7 +134,7 @@ class repeat_finder {
         const bool is_named = !added.name.empty();
         if (is_named && by_key_.contains(added.key))
             throw usage_error(
-                fmt::format("line {} already has the name '{}' for queue '{}'; rename one of them",
+                std::format("line {} already has the name '{}' for queue '{}'; rename one of them",
                             by_key_.at(added.key), added.name, added.queue));
         const auto& lines = is_named ? by_key_ : by_unnamed_key_;
         if (const auto first = lines.find(added.unnamed_key); first != lines.end())
@@ -173,8 +172,8 @@ std::optional<zone> parse_setting(std::string_view line) {
 } // namespace
 
 std::string entry::label() const {
-    return fmt::format("{}{}{} {}{}", name, name.empty() ? "" : ": ", when_text, queue,
-                       line == 0 ? "" : fmt::format(" (line {})", line));
+    return std::format("{}{}{} {}{}", name, name.empty() ? "" : ": ", when_text, queue,
+                       line == 0 ? "" : std::format(" (line {})", line));
 }
 
 std::string entry::task_id(instant time) const {
@@ -186,7 +185,7 @@ std::string entry::task_id(instant time) const {
 void check_scheduled_queue(const std::string& queue) {
     check_queue(queue);
     if (schedule_queue_of(queue).size() > short_string_size_max)
-        throw usage_error(fmt::format("QUEUE is too long: it may have {} bytes",
+        throw usage_error(std::format("QUEUE is too long: it may have {} bytes",
                                       short_string_size_max - schedule_queue_of("").size()));
 }
 
@@ -197,14 +196,14 @@ entry parse_entry(std::string_view expression, const zone& local, std::string_vi
     entry result{take_recurrence(rest, local), std::string(queue), std::string(body),
                  std::string(name)};
     if (!rest.empty())
-        throw usage_error(fmt::format(
+        throw usage_error(std::format(
             "unexpected '{}': WHEN has five fields, or is a word such as @daily, or @every TIME",
             rest));
     const std::string times = result.when.canonical();
     result.times_hash = short_hash(times);
-    result.unnamed_key = short_hash(fmt::format("{}\n{}\n{}", times, queue, body));
+    result.unnamed_key = short_hash(std::format("{}\n{}\n{}", times, queue, body));
     result.key =
-        name.empty() ? result.unnamed_key : short_hash(fmt::format("name\n{}\n{}", queue, name));
+        name.empty() ? result.unnamed_key : short_hash(std::format("name\n{}\n{}", queue, name));
     result.when_text = take_word(expression);
     while (!expression.empty())
         result.when_text.append(" ").append(take_word(expression));
@@ -229,16 +228,16 @@ crontab parse_crontab(std::string_view text, std::string_view path, zone local,
             entry parsed = parse_line(line, local, doubts);
             parsed.line = number;
             if (const std::string error = check_weekday_numbers(parsed.when_text); !error.empty())
-                result.errors.push_back(fmt::format("{}:{}: {}", path, number, error));
+                result.errors.push_back(std::format("{}:{}: {}", path, number, error));
             else if (const std::size_t first = repeats.add(parsed); first != 0)
-                doubts.push_back(fmt::format(
+                doubts.push_back(std::format(
                     "ignoring a repeat of line {}; to run both, give each a name", first));
             else
                 result.entries.push_back(std::move(parsed));
             for (const std::string& each : doubts)
-                warnings.push_back(fmt::format("{}:{}: {}", path, number, each));
+                warnings.push_back(std::format("{}:{}: {}", path, number, each));
         } catch (const usage_error& mistake) {
-            throw usage_error(fmt::format("{}:{}: {}", path, number, mistake.what()));
+            throw usage_error(std::format("{}:{}: {}", path, number, mistake.what()));
         }
     }
     if (result.entries.empty() && !result.errors.empty())

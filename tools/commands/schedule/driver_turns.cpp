@@ -8,9 +8,9 @@
 #include <queues/broker/policy.hpp>
 
 #include <asio/co_spawn.hpp>
-#include <fmt/format.h>
 
 #include <algorithm>
+#include <format>
 
 /// The driver's turns: which queue gets the next one, its steps, and what follows a failure.
 namespace taskwire::tools::schedule {
@@ -78,7 +78,7 @@ asio::awaitable<void> driver::run_turn(std::string queue, lane& work) {
         work.is_starting = false;
         work.backoff = 0s;
         if (!std::exchange(work.problem, {}).empty())
-            log_.info(fmt::format("scheduling for queue '{}' has resumed", queue));
+            log_.info(std::format("scheduling for queue '{}' has resumed", queue));
     } else if (!work.active->is_revoked() && !stop_deadline_) {
         on_turn_failed(work, *problem);
     }
@@ -134,7 +134,7 @@ asio::awaitable<void> driver::correct_clock(turn& active) {
     const std::optional<clock_reading> reading = co_await active.read_clock();
     if (!reading)
         log_.warning_once(
-            "no clock", fmt::format("cannot read the broker's clock, because queue '{}' does not "
+            "no clock", std::format("cannot read the broker's clock, because queue '{}' does not "
                                     "return its dead letters; keep this machine's clock right. If "
                                     "an at-least-once policy applies, exempt the queue: {}",
                                     active.state_queue(), policy_for(active.state_queue())));
@@ -147,7 +147,7 @@ asio::awaitable<void> driver::correct_clock(turn& active) {
     if (clock_.offset() == 0s)
         log_.info("this machine's clock agrees with the broker's again");
     else
-        log_.important_warning(fmt::format("this machine's clock is {} {} the broker's; following "
+        log_.important_warning(std::format("this machine's clock is {} {} the broker's; following "
                                            "the broker's time until you synchronise them",
                                            format_duration(std::chrono::abs(clock_.offset())),
                                            clock_.offset() < 0s ? "ahead of" : "behind"));
@@ -159,23 +159,23 @@ asio::awaitable<void> driver::report_missing_history(const std::string& queue, c
     const std::string state_queue = schedule_queue_of(queue);
     if (work.is_new && !work.has_history)
         co_return log_.info(
-            fmt::format("created queue '{}'; its entries start from now", state_queue));
+            std::format("created queue '{}'; its entries start from now", state_queue));
     if (!work.has_history) {
         const bool is_new = co_await work.active->await_creator(creator_wait_);
         if (is_new)
             co_return log_.info(
-                fmt::format("queue '{}' is new; its entries start from now", state_queue));
+                std::format("queue '{}' is new; its entries start from now", state_queue));
         creator_wait_ = 0s;
     }
     const std::string problem =
-        work.has_history ? fmt::format("the state in queue '{}' was deleted or has expired; "
+        work.has_history ? std::format("the state in queue '{}' was deleted or has expired; "
                                        "continuing from this scheduler's last run",
                                        state_queue)
-                         : fmt::format("queue '{}' holds no state, so its entries start from now; "
+                         : std::format("queue '{}' holds no state, so its entries start from now; "
                                        "unless this is their first start, missed runs are lost",
                                        state_queue);
     log_.important_warning(
-        fmt::format("{}. If a message-ttl or expires policy applies, exempt the queue: {}", problem,
+        std::format("{}. If a message-ttl or expires policy applies, exempt the queue: {}", problem,
                     policy_for(state_queue)));
 }
 

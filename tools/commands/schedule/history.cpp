@@ -1,16 +1,15 @@
 #include <commands/schedule/history.hpp>
 
-#include <fmt/format.h>
-
+#include <format>
 #include <sstream>
 
 namespace taskwire::tools::schedule {
 
 std::string history::encode() const {
-    std::string text = fmt::format("{}\n", revision);
+    std::string text = std::format("{}\n", revision);
     for (const auto& [key, list] : ranges)
         for (const auto& [after, until] : list)
-            text += fmt::format("{} {} {}\n", key, after.time_since_epoch().count(),
+            text += std::format("{} {} {}\n", key, after.time_since_epoch().count(),
                                 until.time_since_epoch().count());
     return text;
 }

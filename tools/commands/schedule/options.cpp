@@ -8,9 +8,8 @@
 #include <common/units/duration.hpp>
 #include <common/units/time_point.hpp>
 
-#include <fmt/format.h>
-
 #include <algorithm>
+#include <format>
 
 namespace taskwire::tools::schedule {
 
@@ -115,7 +114,7 @@ entry parse_operands(std::vector<std::string> words, schedule_options& options) 
     if (words[0].contains(": "))
         throw usage_error("WHEN cannot name the entry; use --name");
     if (words[0].find_first_of(" \t@*") == std::string::npos)
-        throw usage_error(fmt::format(
+        throw usage_error(std::format(
             "'{}' is not WHEN; {}give the times before QUEUE, as in '0 * * * *' QUEUE or @daily "
             "QUEUE, or give --file",
             words[0], options.shows_status ? "--status needs the schedulers' entries, so " : ""));
@@ -137,7 +136,7 @@ void warn_of_inherited_ttl(const command_line& line, schedule_options& options) 
     if (source == line.inherited.end() || !options.ttl || options.next_count ||
         options.shows_status)
         return;
-    options.shared.warnings.push_back(fmt::format(
+    options.shared.warnings.push_back(std::format(
         "runs expire after {} in the queue, because {} sets a TTL for all tools; {}",
         spell_duration(*options.ttl), source->second,
         source->second.starts_with('$') ? "unset it for schedule, or confirm it with --ttl"

@@ -1,8 +1,7 @@
 #include <commands/schedule/recurrence.hpp>
 
-#include <fmt/format.h>
-
 #include <algorithm>
+#include <format>
 
 namespace taskwire::tools::schedule {
 
@@ -93,7 +92,7 @@ std::string recurrence::canonical() const {
     if (const auto* period = std::get_if<std::chrono::seconds>(&rule))
         return std::to_string(period->count());
     const auto& pattern = std::get<cron_pattern>(rule);
-    return fmt::format("{:x} {:x} {:x} {:x} {:x} {:d} {:d} {}", pattern.minutes.to_ullong(),
+    return std::format("{:x} {:x} {:x} {:x} {:x} {:d} {:d} {}", pattern.minutes.to_ullong(),
                        pattern.hours.to_ullong(), pattern.days.to_ullong(),
                        pattern.months.to_ullong(), pattern.weekdays.to_ullong(),
                        pattern.takes_either_day, pattern.is_fixed_time, local.name());

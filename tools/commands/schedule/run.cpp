@@ -7,8 +7,6 @@
 
 #include <taskwire/printable.hpp>
 
-#include <fmt/format.h>
-
 #include <cerrno>
 #include <csignal>
 #include <cstdio>

@@ -2,10 +2,10 @@
 
 #include <common/cli/log_record.hpp>
 #include <common/console/journal.hpp>
+#include <common/encoding/text.hpp>
 #include <common/health/metric_label.hpp>
 
-#include <fmt/format.h>
-
+#include <format>
 #include <set>
 #include <utility>
 
@@ -24,15 +24,15 @@ void run_log::on_loaded(const std::vector<entry>& entries, instant now) {
         next = std::min(next, each.when.next(now));
     }
     if (next != instant::max())
-        log_.info(fmt::format("scheduling {} {} in time zone {}; the next run is at {}",
+        log_.info(std::format("scheduling {} {} in time zone {}; the next run is at {}",
                               entries_.size(), entries_.size() == 1 ? "entry" : "entries",
-                              fmt::join(zones, ", "), format_utc(next)));
+                              joined(zones, ", "), format_utc(next)));
 }
 
 void run_log::on_published(const turn_plan& turn) {
     if (turn.other_clock)
         log_.warning_once("clock",
-                          fmt::format("a scheduler has already reached {}, but it is {} "
+                          std::format("a scheduler has already reached {}, but it is {} "
                                       "here; runs may be repeated until all clocks agree",
                                       format_utc(*turn.other_clock), format_utc(turn.now)));
     for (const entry_plan& each : turn.entries)
@@ -57,7 +57,7 @@ void run_log::log_run(const entry& source, instant time) {
     ++published_count_;
     const std::string id = source.task_id(time);
     const std::string text =
-        fmt::format("{}: published the run of {} as task {}", source.label(), format_utc(time), id);
+        std::format("{}: published the run of {} as task {}", source.label(), format_utc(time), id);
     if (!is_json_)
         log_.info(text);
     else if (log_.verbosity() >= 0)
@@ -77,9 +77,9 @@ void run_log::log_skipped(const entry& source, const skipped_runs& runs) {
     const bool is_counted = runs.count <= catch_up_max;
     const std::string summary =
         runs.count == 1 ? "1 missed run, at " + first
-                        : fmt::format("{}{} missed runs, from {} to {}", is_counted ? "" : "over ",
+                        : std::format("{}{} missed runs, from {} to {}", is_counted ? "" : "over ",
                                       std::min(runs.count, catch_up_max), first, last);
-    const std::string text = fmt::format("{}: skipped {}; see --catch-up", source.label(), summary);
+    const std::string text = std::format("{}: skipped {}; see --catch-up", source.label(), summary);
     if (!is_json_)
         log_.warning(text);
     else if (log_.verbosity() >= 0)
@@ -98,7 +98,7 @@ std::string run_log::metrics(bool is_connected, bool is_ready, bool has_reload_f
     std::string text;
     const auto add = [&text](std::string_view name, std::string_view help, std::uint64_t value) {
         text +=
-            fmt::format("# HELP {0}{1} {2}\n# TYPE {0}{1} {3}\n{0}{1} {4}\n", "taskwire_schedule_",
+            std::format("# HELP {0}{1} {2}\n# TYPE {0}{1} {3}\n{0}{1} {4}\n", "taskwire_schedule_",
                         name, help, name.ends_with("_total") ? "counter" : "gauge", value);
     };
     add("published_total", "Runs that this scheduler has published.", published_count_);
@@ -109,11 +109,11 @@ std::string run_log::metrics(bool is_connected, bool is_ready, bool has_reload_f
     add("reload_failed", "1 if the last reload failed.", has_reload_failed ? 1 : 0);
 
     constexpr std::string_view last_run = "taskwire_schedule_last_run_timestamp_seconds";
-    text += fmt::format(
+    text += std::format(
         "# HELP {0} The last run that any scheduler has published.\n# TYPE {0} gauge\n", last_run);
     for (const auto& [key, gauge] : entries_)
         if (gauge.last_run)
-            text += fmt::format("{}{{{}}} {}\n", last_run, gauge.labels,
+            text += std::format("{}{{{}}} {}\n", last_run, gauge.labels,
                                 gauge.last_run->time_since_epoch().count());
     return text;
 }

@@ -6,10 +6,10 @@
 
 #include <taskwire/printable.hpp>
 
-#include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
 #include <cstdio>
+#include <format>
 #include <set>
 
 namespace taskwire::tools::schedule {
@@ -54,7 +54,7 @@ std::string status_json(const entry& source, const entry_status& status) {
 
 text_row status_row(const entry& source, const entry_status& status) {
     const auto time = [](std::optional<instant> run) { return run ? format_utc(*run) : "-"; };
-    const std::string place = source.line == 0 ? "-" : fmt::format("line {}", source.line);
+    const std::string place = source.line == 0 ? "-" : std::format("line {}", source.line);
     return {printable(source.name.empty() ? place : source.name),
             source.when_text,
             printable(source.queue),
@@ -94,7 +94,7 @@ class status_check {
 
 asio::awaitable<void> status_check::read() {
     pool_.on_blocked(purpose::main, [this](bool, std::string_view reason) {
-        give_up(fmt::format("the broker has paused publishers: {}", reason));
+        give_up(std::format("the broker has paused publishers: {}", reason));
     });
     std::set<std::string> queues;
     for (const entry& each : options_.table.entries)
@@ -114,7 +114,7 @@ asio::awaitable<void> status_check::read_queue(std::string queue) {
     deadline_.expires_after(read_time_max);
     deadline_.async_wait([this, queue](std::error_code cancelled) {
         if (!cancelled)
-            give_up(fmt::format("the broker does not answer for queue '{}'", queue));
+            give_up(std::format("the broker does not answer for queue '{}'", queue));
     });
     turn reader(pool_.main(), publisher_, queue);
     try {

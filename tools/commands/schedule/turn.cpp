@@ -11,7 +11,8 @@
 #include <asio/bind_cancellation_slot.hpp>
 #include <asio/co_spawn.hpp>
 #include <asio/detached.hpp>
-#include <fmt/format.h>
+
+#include <format>
 
 namespace taskwire::tools::schedule {
 
@@ -42,18 +43,18 @@ struct batch_outcomes {
 
 advice explain_unconfirmed(const publish_outcome& outcome, const std::string& queue) {
     if (outcome.code() == reply_code::access_refused)
-        return {fmt::format("cannot publish to queue '{}': {}", queue, outcome.text()),
+        return {std::format("cannot publish to queue '{}': {}", queue, outcome.text()),
                 "the user needs write permission on amq.default", exit_code::no_permission};
     if (outcome.what() == publish_outcome::kind::nacked)
-        return {fmt::format("queue '{}' refused a message, and may be full", queue),
+        return {std::format("queue '{}' refused a message, and may be full", queue),
                 "start workers, or raise its length limit", exit_code::temporary};
-    return {fmt::format("queue '{}' did not confirm a message: {}", queue, outcome.text()),
+    return {std::format("queue '{}' did not confirm a message: {}", queue, outcome.text()),
             "check that the queue exists and is available", exit_code::temporary};
 }
 
 advice_error foreign_queue_error(const std::string& queue, std::string_view evidence) {
     return advice_error(
-        {fmt::format("queue '{}' cannot hold the schedule's state: {}", queue, evidence),
+        {std::format("queue '{}' cannot hold the schedule's state: {}", queue, evidence),
          "delete that queue if nothing else uses it", exit_code::configuration});
 }
 
@@ -68,7 +69,7 @@ turn::turn(client broker, publisher& shared, std::string queue)
 asio::awaitable<bool> turn::prepare_queues(const shared_options& options, reporter& log) {
     const bool exists = co_await may_exist(broker_, queue_);
     if (!exists && !options.create)
-        throw advice_error({fmt::format("queue '{}' does not exist", queue_),
+        throw advice_error({std::format("queue '{}' does not exist", queue_),
                             "check its name; to create it, start a worker or add --create",
                             exit_code::configuration});
     if (!exists) {
@@ -76,7 +77,7 @@ asio::awaitable<bool> turn::prepare_queues(const shared_options& options, report
         const std::string failed_queue = failed_queue_of(queue_);
         co_await create_failed_queue(broker_, failed_queue);
         co_await create_work_queue(broker_, queue_, options.type, failed_queue);
-        log.info(fmt::format("created queue '{}'", queue_));
+        log.info(std::format("created queue '{}'", queue_));
     }
     const bool has_state_queue = co_await may_exist(broker_, state_queue_);
     co_await declare_state_queue(has_state_queue);
@@ -139,7 +140,7 @@ asio::awaitable<history> turn::acquire(std::chrono::seconds wait_max) {
     co_await append(marker_type, std::string());
     std::optional<delivery> first = co_await consumer_.next_within(wait_max);
     if (!first)
-        throw advice_error({fmt::format("another consumer has held queue '{}' for {}s",
+        throw advice_error({std::format("another consumer has held queue '{}' for {}s",
                                         state_queue_, wait_max.count()),
                             "the broker drops a frozen scheduler after its --heartbeat times out; "
                             "stop any other consumer of that queue",
@@ -183,7 +184,7 @@ asio::awaitable<delivery> turn::read_to_end() {
     co_await append(marker_type, nonce);
     std::optional<delivery> marker = co_await read_up_to(nonce, marker_wait_max);
     if (!marker)
-        throw advice_error({fmt::format("queue '{}' did not return a message", state_queue_),
+        throw advice_error({std::format("queue '{}' did not return a message", state_queue_),
                             "check its arguments with taskwire topology --schedule",
                             exit_code::temporary});
     co_return std::move(*marker);

@@ -1,13 +1,13 @@
 #include <commands/schedule/zone.hpp>
 
 #include <common/cli/usage_error.hpp>
+#include <common/units/time_point.hpp>
 #include <common/units/time_zone.hpp>
-
-#include <fmt/chrono.h>
 
 #include <algorithm>
 #include <cstdlib>
 #include <ctime>
+#include <format>
 
 namespace taskwire::tools::schedule {
 
@@ -16,7 +16,7 @@ instant current_time() {
 }
 
 std::string format_utc(instant time) {
-    return fmt::format("{:%FT%TZ}", fmt::gmtime(time.time_since_epoch().count()));
+    return format_utc_time(time.time_since_epoch().count());
 }
 
 zone zone::named(std::string_view name) {
@@ -24,7 +24,7 @@ zone zone::named(std::string_view name) {
     result.name_ = find_time_zone(name);
     // The zones in right/ are refused, because they expect a clock that counts leap seconds.
     if (result.name_.empty() || result.name_.starts_with("right/"))
-        throw usage_error(fmt::format(
+        throw usage_error(std::format(
             "unknown time zone '{}'; use a name such as Europe/Berlin, or install tzdata "
             "(for a name such as US/Eastern, tzdata-legacy)",
             name));
@@ -47,7 +47,10 @@ std::chrono::seconds zone::offset_at(instant time) const {
     if (name_ == "UTC")
         return {};
     select();
-    return std::chrono::seconds{fmt::localtime(time.time_since_epoch().count()).tm_gmtoff};
+    const std::time_t time_s = time.time_since_epoch().count();
+    std::tm fields{};
+    ::localtime_r(&time_s, &fields);
+    return std::chrono::seconds{fields.tm_gmtoff};
 }
 
 /// The C library cannot list clock changes, so this steps forward a day at a time and then bisects.
@@ -70,9 +73,11 @@ std::optional<instant> zone::first_change(instant after, instant until) const {
 
 std::string zone::format(instant time) const {
     const std::chrono::seconds offset = offset_at(time);
-    return fmt::format("{0:%FT%T}{1}{2:%R} {0:%a}",
-                       fmt::gmtime((time + offset).time_since_epoch().count()),
-                       offset.count() < 0 ? '-' : '+', std::chrono::abs(offset));
+    const std::time_t wall_clock_s = (time + offset).time_since_epoch().count();
+    return std::format("{}{}{} {}", format_utc_time(wall_clock_s, "%FT%T"),
+                       offset.count() < 0 ? '-' : '+',
+                       format_utc_time(std::chrono::abs(offset).count(), "%R"),
+                       format_utc_time(wall_clock_s, "%a"));
 }
 
 } // namespace taskwire::tools::schedule

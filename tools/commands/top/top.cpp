@@ -4,9 +4,8 @@
 #include <common/cli/takes.hpp>
 #include <common/console/full_screen.hpp>
 #include <common/io/end_signals.hpp>
+#include <common/units/time_point.hpp>
 #include <queues/admin/session.hpp>
-
-#include <fmt/chrono.h>
 
 #include <unistd.h>
 
@@ -129,7 +128,7 @@ class live_view {
 
     /// Returns false if the reader of stdout has gone.
     bool show() {
-        state_.time = fmt::format("{:%T}", fmt::localtime(std::time(nullptr)));
+        state_.time = format_local_time(std::time(nullptr), "%T");
         std::map<std::string, stats::trend> before = std::exchange(trends_, {});
         state_.trends.clear();
         for (const stats::queue_status& each : state_.queues) {

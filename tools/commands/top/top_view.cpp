@@ -4,10 +4,9 @@
 #include <common/units/number.hpp>
 #include <queues/stats/status_text.hpp>
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <array>
+#include <format>
 #include <functional>
 #include <numeric>
 #include <span>
@@ -42,7 +41,7 @@ class canvas {
                         std::size_t width_max) const {
         cut_to_width(text, width_max);
         return has_color_ && !text_style.empty()
-                   ? fmt::format("\x1b[{}m{}\x1b[0m", text_style, text)
+                   ? std::format("\x1b[{}m{}\x1b[0m", text_style, text)
                    : text;
     }
     void add_painted(std::string line) {
@@ -61,7 +60,7 @@ class canvas {
         if (lines.size() >= height_max) {
             const std::size_t hidden = lines.size() + 2 - height_max;
             lines.resize(height_max - 1);
-            lines.back() = fmt::format("… and {} more", hidden);
+            lines.back() = std::format("… and {} more", hidden);
         }
         add();
         for (const std::string& each : lines)
@@ -77,7 +76,7 @@ class canvas {
 
 std::string spell_rate(std::optional<double> per_s) {
     if (per_s && *per_s >= 0.0001 && *per_s < 0.95) // one decimal is too coarse for slow tasks
-        return fmt::format("{:.2g}/s", *per_s);
+        return std::format("{:.2g}/s", *per_s);
     return per_s ? format_rate(*per_s) : "?";
 }
 
@@ -105,7 +104,7 @@ std::vector<std::string> fit_queue_rows(std::vector<text_row> rows, std::size_t 
     for (std::size_t name_width = width;;) {
         const std::size_t column_count = rows.front().size();
         std::vector<std::string> lines =
-            align_rows(rows, fmt::format("<{}<", std::string(column_count - 2, '>')));
+            align_rows(rows, std::format("<{}<", std::string(column_count - 2, '>')));
         if (join_lines(lines, width) == join_lines(lines) || name_width <= name_width_min)
             return lines;
         name_width -= column_count == column_count_min ? 1 : 0;
@@ -166,7 +165,7 @@ std::vector<std::string> task_lines(const std::vector<queue_status>& queues, std
         for (const worker_report& worker : each.workers)
             for (const worker_report::running_task& task : worker.oldest_tasks)
                 tasks.emplace_back(task.age, text_row{format_duration(task.age), each.queue,
-                                                      fmt::format("{}:{}", worker.host, worker.pid),
+                                                      std::format("{}:{}", worker.host, worker.pid),
                                                       task.id, task.stderr_line});
     std::ranges::sort(tasks, std::greater{});
     std::vector<text_row> rows{{"AGE", "QUEUE", "WORKER", "RUNNING TASK", ""}};
@@ -218,13 +217,13 @@ void add_charts(canvas& screen, const std::string& queue, const trend& queue_tre
     const chart throughput(queue_trend.throughputs(), {width, height});
     const auto add_pair = [&](const std::string& left, std::string_view left_style,
                               const std::string& right, std::string_view right_style) {
-        screen.add_painted(screen.painted(fmt::format("{:{}}", left, width), left_style, width) +
+        screen.add_painted(screen.painted(std::format("{:{}}", left, width), left_style, width) +
                            std::string(chart_gap, ' ') + screen.painted(right, right_style, width));
     };
     screen.add();
     add_pair(
-        fmt::format("{}: ready, up to {}", queue, grouped(static_cast<std::uint64_t>(depth.top))),
-        style::faint, fmt::format("{}: finished, up to {}", queue, spell_rate(throughput.top)),
+        std::format("{}: ready, up to {}", queue, grouped(static_cast<std::uint64_t>(depth.top))),
+        style::faint, std::format("{}: finished, up to {}", queue, spell_rate(throughput.top)),
         style::faint);
     for (std::size_t row = 0; row < height; ++row)
         add_pair(depth.lines[row], style::depth, throughput.lines[row], style::throughput);
@@ -236,7 +235,7 @@ std::vector<std::string> render_screen(const top_state& state, screen_size size,
     constexpr std::size_t chart_width_min = 30;
     constexpr std::size_t chart_head_height = 2;
     canvas screen(size, has_color);
-    screen.add(fmt::format("taskwire top   {}   {}   q quits", state.broker, state.time),
+    screen.add(std::format("taskwire top   {}   {}   q quits", state.broker, state.time),
                style::faint);
     if (!state.outage.empty())
         screen.add(state.outage + "; trying again", style::alert);
@@ -265,13 +264,13 @@ std::vector<std::string> render_screen(const top_state& state, screen_size size,
 
 std::string render_plain(const top_state& state) {
     if (!state.outage.empty())
-        return fmt::format("{} {}\n", state.time, state.outage);
+        return std::format("{} {}\n", state.time, state.outage);
     const std::vector<text_row> rows = queue_rows(state.queues);
     std::string result;
     for (std::size_t index = 0; index < state.queues.size(); ++index) {
         const text_row& cells = rows[index + 1];
         const trend& queue_trend = state.trends[index];
-        result += fmt::format("{} {}: {}; ready {}, running {}, waiting {}, failed {}, workers {}; "
+        result += std::format("{} {}: {}; ready {}, running {}, waiting {}, failed {}, workers {}; "
                               "in {}, out {}, empty in {}\n",
                               state.time, cells[0], cells[6], cells[1], cells[2], cells[3],
                               cells[4], cells[5], spell_rate(queue_trend.rate_in()),

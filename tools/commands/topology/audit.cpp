@@ -10,9 +10,9 @@
 #include <queues/stats/vhost_listing.hpp>
 
 #include <asio/steady_timer.hpp>
-#include <fmt/format.h>
 
 #include <algorithm>
+#include <format>
 #include <optional>
 #include <utility>
 
@@ -22,7 +22,7 @@ namespace {
 
 /// The user may not read the queue, so its zero is no proof.
 std::string doubt(const std::string& queue) {
-    return fmt::format("cannot check whether '{}' holds tasks: no permission to read it", queue);
+    return std::format("cannot check whether '{}' holds tasks: no permission to read it", queue);
 }
 
 std::vector<retry_priority> priorities_of(const topology_options& options) {
@@ -139,7 +139,7 @@ asio::awaitable<void> audit::compare(std::vector<planned_queue> planned) {
         width = std::max(width, each.name().size());
     for (const planned_queue& each : planned) {
         const std::string state = co_await state_of(each);
-        text_ += fmt::format("{:<{}}  {}\n", each.name(), width, state);
+        text_ += std::format("{:<{}}  {}\n", each.name(), width, state);
     }
     co_await show_bindings(width);
     co_await check_policies(planned);
@@ -166,7 +166,7 @@ asio::awaitable<std::string> audit::state_of(planned_queue queue) {
         if (fault.code() != reply_code::access_refused || (!ready && !api_))
             throw;
     }
-    co_return fmt::format("{}; comparing it needs the configure permission",
+    co_return std::format("{}; comparing it needs the configure permission",
                           ready ? "exists" : "unknown");
 }
 
@@ -198,7 +198,7 @@ asio::awaitable<void> audit::show_bindings(std::size_t width) {
         const bool is_there = co_await exchange_may_exist(client_, each.exchange);
         if (!is_there)
             status_ = to_int(exit_code::failed_tasks);
-        text_ += fmt::format("{:<{}}  from exchange '{}' with key '{}': {}\n",
+        text_ += std::format("{:<{}}  from exchange '{}' with key '{}': {}\n",
                              options_.queues.front().work, width, each.exchange, each.key,
                              is_there ? "bound when a worker starts" : "the exchange is missing");
     }
@@ -219,9 +219,9 @@ asio::awaitable<bool> audit::is_as_before(planned_queue which) {
 asio::awaitable<void> audit::prune(std::string queue) {
     const std::vector<rung> unused = co_await find_unused(queue);
     for (const rung& each : unused)
-        say_.info(fmt::format("'{}' is not in use; tasks in it: {}", each.name, each.tasks));
+        say_.info(std::format("'{}' is not in use; tasks in it: {}", each.name, each.tasks));
     if (unused.empty()) {
-        say_.info(fmt::format("'{}' has no unused retry queues", queue));
+        say_.info(std::format("'{}' has no unused retry queues", queue));
         co_return;
     }
     if (!options_.is_confirmed) {
@@ -230,7 +230,7 @@ asio::awaitable<void> audit::prune(std::string queue) {
     }
     std::string obstacle = co_await find_obstacle(queue, unused);
     if (obstacle.empty()) {
-        say_.info(fmt::format("checking again in {}", spell_duration(options_.settle_time)));
+        say_.info(std::format("checking again in {}", spell_duration(options_.settle_time)));
         asio::steady_timer pause(session_.executor(), options_.settle_time);
         co_await pause.async_wait(asio::use_awaitable);
         obstacle = co_await find_obstacle(queue, unused);
@@ -242,7 +242,7 @@ asio::awaitable<void> audit::prune(std::string queue) {
     try {
         for (const rung& each : unused) {
             co_await client_.request(spec::queue::delete_{.queue = each.name});
-            say_.info(fmt::format("deleted '{}'", each.name));
+            say_.info(std::format("deleted '{}'", each.name));
         }
     } catch (const error& fault) {
         status_ = session_.fail(
@@ -283,15 +283,15 @@ asio::awaitable<std::vector<audit::rung>> audit::find_unused(std::string queue) 
 asio::awaitable<std::string> audit::find_obstacle(std::string queue, std::vector<rung> unused) {
     const queue_answer work = co_await survey(control_, queue);
     if (std::holds_alternative<no_such_queue>(work))
-        co_return fmt::format("queue '{}' does not exist, and tasks may be waiting to return to it",
+        co_return std::format("queue '{}' does not exist, and tasks may be waiting to return to it",
                               queue);
     if (const auto* none = std::get_if<no_count>(&work))
         co_return none->why;
     const auto counts = std::get<queue_counts>(work);
     if (counts.consumers > 0)
-        co_return fmt::format("'{}' has consumers", queue);
+        co_return std::format("'{}' has consumers", queue);
     if (counts.ready > 0)
-        co_return fmt::format("'{}' holds tasks and may be full; process them first", queue);
+        co_return std::format("'{}' holds tasks and may be full; process them first", queue);
     if (!counts.is_proven)
         co_return doubt(queue);
     for (const rung& each : unused) {
@@ -309,7 +309,7 @@ asio::awaitable<std::string> audit::find_tasks(std::string name) {
         co_return none->why;
     const auto* counts = std::get_if<queue_counts>(&answer);
     if (counts != nullptr && counts->ready > 0)
-        co_return fmt::format("tasks are waiting in '{}'", name);
+        co_return std::format("tasks are waiting in '{}'", name);
     co_return counts == nullptr || counts->is_proven ? std::string{} : doubt(name);
 }
 

@@ -2,11 +2,11 @@
 
 #include <common/cli/shell_word.hpp>
 #include <common/encoding/table_json.hpp>
+#include <common/encoding/text.hpp>
 #include <queues/broker/policy.hpp>
 
-#include <fmt/format.h>
-
 #include <algorithm>
+#include <format>
 #include <string_view>
 
 namespace taskwire::tools::topology {
@@ -44,28 +44,28 @@ std::string render_commands(const std::vector<planned_queue>& queues, const tena
     for (const auto& [work, failed] : whose.queues) {
         const std::string queue = quoted_for_pattern(work);
         configured.push_back(
-            fmt::format(R"(^{}\.((lease|reply)\..+|roll-call|paused|schedule)$)", queue));
+            std::format(R"(^{}\.((lease|reply)\..+|roll-call|paused|schedule)$)", queue));
         read.push_back(
-            fmt::format(R"(^({0}|{1}|{0}\.((retry|lease|reply)\..+|roll-call|schedule))$)", queue,
+            std::format(R"(^({0}|{1}|{0}\.((retry|lease|reply)\..+|roll-call|schedule))$)", queue,
                         quoted_for_pattern(failed)));
     }
     for (const limit_queues& each : whose.limits) { // they expire, so workers declare them again
         read.push_back(
-            fmt::format(R"(^{}(\.waiting|\.starts)?$)", quoted_for_pattern(each.permits.name())));
+            std::format(R"(^{}(\.waiting|\.starts)?$)", quoted_for_pattern(each.permits.name())));
         configured.push_back(read.back());
     }
-    const std::string configurable = fmt::format("{}", fmt::join(configured, "|"));
-    std::string readable = fmt::format("{}", fmt::join(read, "|"));
+    const std::string configurable = joined(configured, "|");
+    std::string readable = joined(read, "|");
     std::string writable = R"(^amq\.default$)";
     if (!whose.bindings.empty())
-        writable += fmt::format("|^{}$", quoted_for_pattern(whose.queues.front().work));
+        writable += std::format("|^{}$", quoted_for_pattern(whose.queues.front().work));
     for (const binding& each : whose.bindings)
-        readable += fmt::format("|^{}$", quoted_for_pattern(each.exchange));
+        readable += std::format("|^{}$", quoted_for_pattern(each.exchange));
     std::string rights =
-        fmt::format("rabbitmqctl set_permissions {} {}", vhost_option(whose.vhost),
+        std::format("rabbitmqctl set_permissions {} {}", vhost_option(whose.vhost),
                     shell_operands({whose.user, configurable, writable, readable}));
     std::replace(rights.begin(), rights.end(), '\n', ' '); // it stays a comment
-    return fmt::format(R"(# Queues that exist stay as they are.
+    return std::format(R"(# Queues that exist stay as they are.
 file=$(mktemp) && chmod 644 "$file"
 cat >"$file" <<'END'
 {}END

@@ -3,14 +3,14 @@
 #include <common/cli/shell_word.hpp>
 #include <common/cli/suggested_command.hpp>
 #include <common/encoding/table_json.hpp>
+#include <common/encoding/text.hpp>
 #include <queues/broker/policy.hpp>
 #include <queues/broker/related_queues.hpp>
 
 #include <taskwire/printable.hpp>
 
-#include <fmt/format.h>
-
 #include <algorithm>
+#include <format>
 #include <map>
 #include <set>
 
@@ -142,7 +142,7 @@ policy plan_safe_policy(const topology_options& options, const policy_set& exist
     if (!options.limit_name.empty())
         patterns.insert("^" + quoted_for_pattern(options.limit_name + ".shared-"));
     policy result{.name = options.queues.front().work,
-                  .pattern = fmt::format("{}", fmt::join(patterns, "|")),
+                  .pattern = joined(patterns, "|"),
                   .apply_to = "queues",
                   .priority = 100,
                   .definition = safe_policy_definition(existing.facts)};
@@ -154,7 +154,7 @@ policy plan_safe_policy(const topology_options& options, const policy_set& exist
 }
 
 std::string command_to_set(const policy& wanted, const std::string& vhost) {
-    return fmt::format("rabbitmqctl set_{}policy {} --priority {} --apply-to {} {}",
+    return std::format("rabbitmqctl set_{}policy {} --priority {} --apply-to {} {}",
                        wanted.is_operator ? "operator_" : "", vhost_option(vhost), wanted.priority,
                        shell_word(wanted.apply_to),
                        shell_operands({wanted.name, wanted.pattern, wanted.definition.dump()}));
@@ -168,19 +168,19 @@ std::string other_fix(const cause& found, const policy& safe, const std::string&
                                              shell_operands({found.queue, found.queue + "-new"})) +
                "  # then use that queue instead";
     policy narrowed = *found.setting.source;
-    narrowed.pattern = fmt::format("^(?!{}).*(?:{})", safe.pattern, narrowed.pattern);
+    narrowed.pattern = std::format("^(?!{}).*(?:{})", safe.pattern, narrowed.pattern);
     return command_to_set(narrowed, vhost) + "  # exempts these queues; or ask your provider";
 }
 
 std::string describe_cause(const std::string& headline, const cause& found) {
-    std::string text = fmt::format("\n{}: {}\n", found.is_finding ? "finding" : "note", headline);
+    std::string text = std::format("\n{}: {}\n", found.is_finding ? "finding" : "note", headline);
     if (!found.is_certain)
         text += "  cannot tell whether this applies: policies have the same priority, or a pattern "
                 "that taskwire cannot evaluate\n";
+    const std::string value = spell_value(found.key, found.setting);
     for (const auto& [rule, labels] : found.effects)
-        text += fmt::format(
-            "  {}: {}\n", fmt::join(labels, ", "),
-            fmt::format(fmt::runtime(rule->effect), spell_value(found.key, found.setting)));
+        text += std::format("  {}: {}\n", joined(labels, ", "),
+                            std::vformat(rule->effect, std::make_format_args(value)));
     return text;
 }
 
@@ -194,7 +194,7 @@ void audit_queue_limit(const std::vector<planned_queue>& planned, const vhost_fa
     if (!vhost.queue_limit || needed <= *vhost.queue_limit)
         return;
     ++report.finding_count;
-    report.text += fmt::format(
+    report.text += std::format(
         "\nfinding: the vhost's limit max-queues is {0}; it has {1} queues, and can need {2}\n"
         "  no task is lost, but retries, delays and long tasks stall or fail without their queues\n"
         "  fix: rabbitmqctl set_vhost_limits {3} '{{\"max-queues\":{2}}}'"
@@ -226,7 +226,7 @@ policy_report audit_policies(const topology_options& options,
             continue;
         ++report.finding_count;
         const bool persists = remaining[headline].is_finding;
-        report.text += fmt::format(
+        report.text += std::format(
             "  fix: {}\n", printable(persists ? other_fix(found, safe, vhost.name) : safe_fix));
     }
     audit_queue_limit(planned, vhost, report);

@@ -8,11 +8,11 @@
 #include <queues/stats/status_text.hpp>
 
 #include <asio/steady_timer.hpp>
-#include <fmt/format.h>
 
 #include <unistd.h>
 
 #include <algorithm>
+#include <format>
 #include <map>
 
 namespace taskwire::tools::admin {
@@ -73,15 +73,15 @@ std::string describe_progress(const std::vector<stats::queue_status>& queues) {
         }
         return stats::spell_count(sum);
     };
-    std::string result = fmt::format(
+    std::string result = std::format(
         "{} ready, {} running, {} waiting, {} failed", total(&stats::queue_status::ready),
         total([](const auto& each) { return each.total(&worker_report::running); }),
         total(&stats::queue_status::waiting), total(&stats::queue_status::failed));
     for (const stats::queue_status& each : queues)
         if (each.is_paused == true)
-            result += fmt::format("; {} is paused", each.queue);
+            result += std::format("; {} is paused", each.queue);
         else if (each.ready > 0U && each.total(&worker_report::slots) == 0U)
-            result += fmt::format("; {} has no worker", each.queue);
+            result += std::format("; {} has no worker", each.queue);
     return result;
 }
 
@@ -169,7 +169,7 @@ class waiter {
             if (hidden_[each.queue].size() == 0 || !completion_.is_empty())
                 continue;
             completion_.reset();
-            session_.log().warning_once(fmt::format(
+            session_.log().warning_once(std::format(
                 "tasks came due, but did not return to '{}'; if it was full or unavailable, the "
                 "broker tries again within three minutes; still waiting",
                 each.queue));
@@ -191,7 +191,7 @@ class waiter {
             report_stall(each);
             if (const std::string reason = stats::why_uncertain(each);
                 !reason.empty() && !each.is_missing_or_forbidden())
-                log.warning_once(fmt::format("cannot know whether '{}' is done: {}; still waiting",
+                log.warning_once(std::format("cannot know whether '{}' is done: {}; still waiting",
                                              each.queue, reason));
         }
         std::string line = describe_progress(queues_);
@@ -210,7 +210,7 @@ class waiter {
                                                ? ""
                                                : "--failed-queue=" + shell_word(name) + " ";
                 session_.log().error(
-                    fmt::format("'{}' holds {}", name, stats::count_of(count, "failed task")),
+                    std::format("'{}' holds {}", name, stats::count_of(count, "failed task")),
                     "see: " + suggested_command("failed", option + shell_operands({each.queue})));
                 result = exit_code::failed_tasks;
             }

@@ -14,13 +14,12 @@
 #include <common/process/file_limit.hpp>
 #include <common/process/interpreter.hpp>
 
-#include <fmt/format.h>
-
 #include <unistd.h>
 
 #include <algorithm>
 #include <cstdio>
 #include <filesystem>
+#include <format>
 #include <memory>
 
 namespace taskwire::tools::worker {
@@ -50,7 +49,7 @@ std::string remedy_for_command(const worker_options& options) {
         return "placeholders are replaced only in the arguments of COMMAND";
     if (program.contains(' '))
         return "to run a command line, put --shell before it";
-    return fmt::format("it was taken as the COMMAND for queue '{}'; check both arguments",
+    return std::format("it was taken as the COMMAND for queue '{}'; check both arguments",
                        options.queues.front().name);
 }
 
@@ -58,7 +57,7 @@ std::string remedy_for_command(const worker_options& options) {
 bool can_execute_command(const worker_options& options, reporter& log) {
     const std::string reason = check_executable(options.command, child_environment(environ, {}));
     if (!reason.empty()) {
-        log.error(fmt::format("'{}': cannot execute: {}", options.command.front(), reason),
+        log.error(std::format("'{}': cannot execute: {}", options.command.front(), reason),
                   remedy_for_command(options));
     }
     return reason.empty();
@@ -72,7 +71,7 @@ void provide_open_files(const worker_options& options, reporter& log) {
     const std::uint64_t needed = own_count + options.jobs * (options.stays_open ? 5 : 4);
     const std::uint64_t limit = raise_file_limit(needed + spare_count);
     if (limit < needed) {
-        log.important_warning(fmt::format(
+        log.important_warning(std::format(
             "--jobs {} needs up to {} open files, but the limit is {}; lower --jobs, or raise the "
             "hard limit (ulimit -Hn, or LimitNOFILE= under systemd)",
             options.jobs, needed, limit));

@@ -9,11 +9,11 @@
 #include <asio/bind_cancellation_slot.hpp>
 #include <asio/co_spawn.hpp>
 #include <asio/detached.hpp>
-#include <fmt/format.h>
 
 #include <unistd.h>
 
 #include <algorithm>
+#include <format>
 
 namespace taskwire::tools::worker {
 
@@ -38,7 +38,7 @@ std::function<std::string()> make_watchdog_message(const worker_options& options
             "this is a bug, please report it; the broker redelivers the unfinished tasks";
         return with_journal_priority(
             "error", is_json ? message_json("error", problem, remedy)
-                             : fmt::format("{}: {}\n  {}\n", prefix, problem, remedy));
+                             : std::format("{}: {}\n  {}\n", prefix, problem, remedy));
     };
 }
 
@@ -216,12 +216,12 @@ asio::awaitable<void> worker::open_next_queue() {
     const bool exists = co_await queues_.front().results.ensure_next_queue();
     context_ = usual; // unless that has thrown
     if (!exists)
-        fail({fmt::format("queue '{}' of --then does not exist", name),
+        fail({std::format("queue '{}' of --then does not exist", name),
               "remove --must-exist to have it created", exit_code::configuration});
 }
 
 void worker::start_work() {
-    say_.detail(fmt::format("working on {} at {}", names_of(queues_), over_.latest_host()));
+    say_.detail(std::format("working on {} at {}", names_of(queues_), over_.latest_host()));
     driver_.start();
     monitor_.on_working();
     services_.start(monitor_);

@@ -5,10 +5,10 @@
 #include <queues/broker/queues.hpp>
 
 #include <asio/co_spawn.hpp>
-#include <fmt/format.h>
 
 #include <algorithm>
 #include <csignal>
+#include <format>
 #include <unistd.h>
 
 namespace taskwire::tools::worker {
@@ -49,7 +49,7 @@ void worker::on_event(const scheduling::task_event& what) {
         queues_[queue].has_failed_queue = true;
     // Other tasks may count as running only because their failed exec has not been reported yet.
     if (what.kind == scheduling::event_kind::command_unusable)
-        report_fatal({fmt::format("'{}': {}", options_.command.front(), what.error),
+        report_fatal({std::format("'{}': {}", options_.command.front(), what.error),
                       "check the command; its tasks stay in the queue", exit_code::configuration});
 }
 
@@ -61,7 +61,7 @@ void worker::on_taken_back(std::size_t queue, const error& why, const std::strin
     if (why.code() == errc::consumer_cancelled) {
         if (task_id.empty())
             return say_.detail("the broker has cancelled the consumer; consuming again");
-        what = {fmt::format("terminating it, because the broker took it back, or queue '{}' was "
+        what = {std::format("terminating it, because the broker took it back, or queue '{}' was "
                             "deleted and created again",
                             queues_[queue].name),
                 "if the queue was deleted, publish the task again; if the task ran too long, set "
@@ -79,7 +79,7 @@ void worker::on_consumer_failed(std::size_t queue, const error& why) {
         return;
     if (why.code() == errc::consumer_cancelled) {
         // RabbitMQ 4.3 can still report a quorum queue after its deletion has cancelled a consumer.
-        fail({fmt::format("the broker has cancelled the consumer of queue '{}'",
+        fail({std::format("the broker has cancelled the consumer of queue '{}'",
                           queues_[queue].name),
               "the queue may have been deleted; if not, use --on-cancel retry to keep consuming",
               exit_code::unavailable});
@@ -127,7 +127,7 @@ void worker::on_channel_shortage(const error& refusal) {
     if (over_.has_made_room())
         driver_.free_channels();
     advice what = advise(refusal, context_);
-    what.problem += fmt::format(", and this worker needs {}", needed);
+    what.problem += std::format(", and this worker needs {}", needed);
     if (limit >= needed)
         what.problem += " beside those of other connections";
     const bool is_shared = limit > needed + roll_calls_.size();
@@ -160,7 +160,7 @@ void worker::on_connection_ended(const close_reason& why) {
         advise(why.code ? why : close_reason{errc::connection_lost, {}, false, {}}, context_));
     if (!running.empty()) {
         say_.warning(
-            fmt::format("terminating {}; the broker will redeliver the unfinished tasks", running));
+            std::format("terminating {}; the broker will redeliver the unfinished tasks", running));
     }
     driver_.call(&scheduling::scheduler::on_connection_ended);
     watch_lifecycle();
@@ -230,7 +230,7 @@ void worker::execute(const scheduling::lifecycle_event& what) {
     case said::time_over:
         if (lifecycle_.is(phase::starting)) {
             return say_.error(
-                fmt::format("--max-time expired before the worker could take tasks from {}",
+                std::format("--max-time expired before the worker could take tasks from {}",
                             context_.hosts),
                 "check that the broker is available, or raise --max-time");
         }

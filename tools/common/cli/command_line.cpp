@@ -5,9 +5,9 @@
 #include <common/cli/option_sources.hpp>
 
 #include <CLI/CLI.hpp>
-#include <fmt/format.h>
 
 #include <algorithm>
+#include <format>
 #include <set>
 
 namespace taskwire::tools {
@@ -26,14 +26,14 @@ std::string describe_parse_error(const CLI::Error& fault, const command_table& t
     constexpr std::string_view bad_flag = "Could not convert: ";
     const std::string_view text = fault.what();
     if (text.starts_with(bad_flag))
-        return fmt::format("{} takes no value other than true or false",
+        return std::format("{} takes no value other than true or false",
                            text.substr(bad_flag.size(), text.find(" =") - bad_flag.size()));
     const option* const row = table.find(text.substr(0, text.find(':')));
     if (row == nullptr || fault.get_name() != "ArgumentMismatch")
         return fault.what();
     return text.ends_with("missing")
-               ? fmt::format("{} needs a value ({})", row->long_name(), row->value.name)
-               : fmt::format("{} can be given only once", row->long_name());
+               ? std::format("{} needs a value ({})", row->long_name(), row->value.name)
+               : std::format("{} can be given only once", row->long_name());
 }
 
 /// Adds a row of the table to the parser, by the kind of its target.
@@ -125,13 +125,13 @@ class filler {
         try {
             for (const sourced_value& each : given) {
                 if (const std::string fault = fault_of_value(row, each.value); !fault.empty())
-                    throw usage_error(fmt::format("{}: --{} {}", each.place, name, fault));
+                    throw usage_error(std::format("{}: --{} {}", each.place, name, fault));
                 parser->add_result(each.value);
             }
             parser->run_callback();
         } catch (const CLI::Error& fault) {
             throw usage_error(
-                fmt::format("{}: {}", given.back().place, describe_parse_error(fault, table_)));
+                std::format("{}: {}", given.back().place, describe_parse_error(fault, table_)));
         }
     }
 
@@ -234,7 +234,7 @@ void warn_if_typed(const command_line& line, const std::vector<std::string>& opt
                    std::string_view when, std::vector<std::string>& warnings) {
     for (const std::string& each : options)
         if (line.typed.contains(each))
-            warnings.push_back(fmt::format("{} has no effect {}", each, when));
+            warnings.push_back(std::format("{} has no effect {}", each, when));
 }
 
 const char* version_number() {

@@ -4,10 +4,9 @@
 #include <common/cli/usage_error.hpp>
 #include <common/encoding/text.hpp>
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <array>
+#include <format>
 #include <sstream>
 
 namespace taskwire::tools {
@@ -51,10 +50,10 @@ bool starts_with_quote(std::string_view text) {
 std::string_view read_quoted(std::string_view text, const std::string& place) {
     const std::size_t end = text.find(text.front(), 1);
     if (end == std::string_view::npos)
-        throw usage_error(fmt::format("{}: the closing quote is missing", place));
+        throw usage_error(std::format("{}: the closing quote is missing", place));
     const std::string_view rest = trimmed(text.substr(end + 1));
     if (!rest.empty() && !is_comment(rest))
-        throw usage_error(fmt::format("{}: only a comment may follow the closing quote", place));
+        throw usage_error(std::format("{}: only a comment may follow the closing quote", place));
     return text.substr(1, end - 1);
 }
 
@@ -70,19 +69,19 @@ std::string_view read_shell_line(std::string_view text, const std::string& place
     if (!text.contains(" ;") && !text.contains("\t;"))
         return text;
     const char quote = text.contains('\'') ? '"' : '\'';
-    throw usage_error(fmt::format(
+    throw usage_error(std::format(
         "{}: ' ;' in the value of 'shell' could start a comment or a command. For a comment, use "
         "#. Otherwise {}",
         place,
         text.contains(quote) ? "remove the space before each ';'"
-                             : fmt::format("write: shell = {0}{1}{0}", quote, text)));
+                             : std::format("write: shell = {0}{1}{0}", quote, text)));
 }
 
 /// The section that begins; "" if it is no tool's.
 std::string_view read_section(std::string_view text) {
     const std::string name = option_name(without_comment(text));
     for (const std::string_view each : sections)
-        if (name == fmt::format("[{}]", each))
+        if (name == std::format("[{}]", each))
             return each;
     return {};
 }
@@ -93,7 +92,7 @@ config_entry read_entry(std::string_view text, const std::string& place) {
     const bool is_name = std::all_of(result.name.begin(), result.name.end(),
                                      [](char c) { return c == '-' || (c >= 'a' && c <= 'z'); });
     if (!is_name)
-        throw usage_error(fmt::format("{}: expected a line of the form `option = value`", place));
+        throw usage_error(std::format("{}: expected a line of the form `option = value`", place));
     if (before.size() == text.size() || find_comment(before) < before.size())
         return result;
     const std::string_view value = trimmed(text.substr(before.size() + 1));
@@ -119,14 +118,14 @@ std::vector<config_entry> read_config_file(const std::string& path, std::string_
     std::string line;
     for (int number = 1; std::getline(lines, line); ++number) {
         const std::string_view text = trimmed(line);
-        const std::string place = fmt::format("{}:{}", path, number);
+        const std::string place = std::format("{}:{}", path, number);
         if (text.empty() || is_comment(text))
             continue;
         if (text.starts_with('[')) {
             here = read_section(text);
             is_in_section = true;
             if (here.empty())
-                warnings.push_back(fmt::format("{}: ignoring this section; the valid ones are "
+                warnings.push_back(std::format("{}: ignoring this section; the valid ones are "
                                                "[producer], [worker], [schedule] and [bench]",
                                                place));
         } else if (here == section) {

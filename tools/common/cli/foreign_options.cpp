@@ -1,7 +1,6 @@
 #include <common/cli/foreign_options.hpp>
 
-#include <fmt/format.h>
-
+#include <format>
 #include <string>
 
 namespace taskwire::tools {
@@ -45,7 +44,7 @@ constexpr foreign_option foreign_options[] = {
 std::string_view advise_on_foreign_option(std::string_view subcommand, std::string_view name) {
     for (const foreign_option& each : foreign_options)
         if ((each.subcommand.empty() || each.subcommand == subcommand) &&
-            fmt::format(" {} ", each.names).contains(fmt::format(" {} ", name)))
+            std::format(" {} ", each.names).contains(std::format(" {} ", name)))
             return each.advice;
     return {};
 }

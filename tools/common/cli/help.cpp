@@ -1,8 +1,7 @@
 #include <common/cli/help.hpp>
 
-#include <fmt/format.h>
-
 #include <algorithm>
+#include <format>
 #include <utility>
 
 namespace taskwire::tools {
@@ -33,16 +32,16 @@ std::string wrap(std::string start, std::size_t column, std::string_view text) {
 
 std::string render_option(const option& row, std::string_view text) {
     const std::string letter = row.short_name();
-    return wrap(fmt::format("  {:4}{}{}", letter.empty() ? "" : letter + ",", row.long_name(),
+    return wrap(std::format("  {:4}{}{}", letter.empty() ? "" : letter + ",", row.long_name(),
                             row.is_flag() ? "" : " " + row.value.name),
                 option_column, text);
 }
 
 /// The summary and the first lines of the usage.
 std::string render_head(const command_table& table, std::size_t usage_count) {
-    std::string result = fmt::format("{}: {}\n\n", table.command(), table.help.summary);
+    std::string result = std::format("{}: {}\n\n", table.command(), table.help.summary);
     for (std::size_t i = 0; i < std::min(usage_count, table.help.usage.size()); ++i)
-        result += fmt::format("{:7}{} {}\n", i == 0 ? "Usage:" : "", table.command(),
+        result += std::format("{:7}{} {}\n", i == 0 ? "Usage:" : "", table.command(),
                               table.help.usage[i]);
     return result;
 }
@@ -53,9 +52,9 @@ std::string render_rows(std::string_view title, const std::vector<help_row>& row
     std::size_t width = 0;
     for (const help_row& each : rows)
         width = std::max(width, each.term.size());
-    std::string result = fmt::format("\n{}:\n", title);
+    std::string result = std::format("\n{}:\n", title);
     for (const help_row& each : rows)
-        result += wrap(fmt::format("  {}", each.term), width + 4, each.text);
+        result += wrap(std::format("  {}", each.term), width + 4, each.text);
     return result;
 }
 
@@ -81,7 +80,7 @@ std::string render_short_help(const command_table& table) {
         width = std::max(width, each.term.size());
     std::string result = render_head(table, short_usage_count) + "\nExamples:\n";
     for (const help_row& each : examples)
-        result += fmt::format("  {:{}}  # {}\n", each.term, width, each.text);
+        result += std::format("  {:{}}  # {}\n", each.term, width, each.text);
     result += "\nCommon options:\n";
     for (const std::string_view name : table.help.common_options) {
         const option& row = *table.find(name);
@@ -89,7 +88,7 @@ std::string render_short_help(const command_table& table) {
     }
     if (!table.help.caution.empty())
         result.append("\n").append(table.help.caution);
-    return result + fmt::format("\nRun '{} --help' for all options and the exit statuses.\n",
+    return result + std::format("\nRun '{} --help' for all options and the exit statuses.\n",
                                 table.command());
 }
 
@@ -100,9 +99,9 @@ std::string render_help(const command_table& table) {
             result += "\n" + wrap("", 0, each);
     result += "\nExamples:\n";
     for (const help_row& each : table.help.examples)
-        result += fmt::format("  # {}\n  {}\n", each.text, each.term);
+        result += std::format("  # {}\n  {}\n", each.text, each.term);
     for (const option_group& group : table.groups) {
-        result += fmt::format("\n{}:\n", group.title);
+        result += std::format("\n{}:\n", group.title);
         for (const option& each : group.options)
             result += render_option(each, each.long_help());
     }

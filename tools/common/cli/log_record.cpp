@@ -1,9 +1,10 @@
 #include <common/cli/log_record.hpp>
 
-#include <fmt/chrono.h>
+#include <common/units/time_point.hpp>
 
 #include <chrono>
 #include <ctime>
+#include <format>
 
 namespace taskwire::tools {
 
@@ -13,7 +14,7 @@ namespace {
 std::string time_stamp() {
     const auto now = std::chrono::system_clock::now();
     const std::time_t seconds = std::chrono::system_clock::to_time_t(now);
-    return fmt::format("{:%FT%T}.{:03}Z", fmt::gmtime(seconds),
+    return std::format("{}.{:03}Z", format_utc_time(seconds, "%FT%T"),
                        now.time_since_epoch() / std::chrono::milliseconds{1} % 1000);
 }
 

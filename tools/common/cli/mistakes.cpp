@@ -5,10 +5,9 @@
 #include <common/cli/option_value.hpp>
 #include <common/cli/usage_error.hpp>
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <array>
+#include <format>
 
 namespace taskwire::tools {
 
@@ -59,19 +58,19 @@ bool is_long_option(const command_table& table, std::string_view name) {
     const std::string_view name = name_in(argument);
     const std::string_view letters = without_dashes(name);
     const std::string problem = argument.front() == '-'
-                                    ? fmt::format("unknown option '{}'", shown(argument))
-                                    : fmt::format("'{}' starts with a long dash", shown(argument));
+                                    ? std::format("unknown option '{}'", shown(argument))
+                                    : std::format("'{}' starts with a long dash", shown(argument));
     const bool has_number = name.find_first_of("0123456789") == 2; // as in -P4
     const std::string_view advice =
         advise_on_foreign_option(table.name, has_number ? name.substr(0, 2) : name);
     if (!advice.empty())
-        throw usage_error(fmt::format("{}; {}", problem, advice));
+        throw usage_error(std::format("{}; {}", problem, advice));
     if (const std::string meant = nearest_option(table, letters); !meant.empty()) {
         const std::string value = argument.substr(name.size());
         // With `=value`, suggest the long name: a short option would read `=` as part of the value.
         const std::string right = value.empty() ? meant : table.find(meant)->long_name() + value;
         const bool is_sure = is_surely_meant(letters, without_dashes(meant));
-        throw usage_error(fmt::format("{}; did you mean {}?", problem, meant),
+        throw usage_error(std::format("{}; did you mean {}?", problem, meant),
                           {argument, is_sure ? argument_list{right} : argument_list{}});
     }
     if (table.operands.empty() || argument.starts_with("--"))
@@ -79,7 +78,7 @@ bool is_long_option(const command_table& table, std::string_view name) {
     // No corrected command line is suggested, because the argument is more often an option of
     // another program.
     throw usage_error(
-        fmt::format("{}; put -- before {} that starts with '-'", problem, table.operands));
+        std::format("{}; put -- before {} that starts with '-'", problem, table.operands));
 }
 
 /// True if `value` was typed as a separate argument after its option, as in `--delay 5s`.
@@ -104,9 +103,9 @@ void check_value(const command_table& table, const argument_list& arguments,
     const std::string_view name = name_in(value.text);
     if (name.starts_with("--") && is_long_option(table, name.substr(2)) &&
         follows_its_option(value, arguments))
-        throw usage_error(fmt::format("{} needs a value, but {} is an option", option_name, name));
+        throw usage_error(std::format("{} needs a value, but {} is an option", option_name, name));
     if (const std::string fault = fault_of_value(*value.row, value.text); !fault.empty())
-        throw usage_error(fmt::format("{} {}", option_name, fault));
+        throw usage_error(std::format("{} {}", option_name, fault));
 }
 
 /// Returns the argument as it was typed, of which `unclaimed` may be only the remainder. For

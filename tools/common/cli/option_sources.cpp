@@ -6,9 +6,8 @@
 #include <common/cli/option_value.hpp>
 #include <common/cli/usage_error.hpp>
 
-#include <fmt/format.h>
-
 #include <cstdlib>
+#include <format>
 
 namespace taskwire::tools {
 
@@ -23,7 +22,7 @@ bool may_belong_to_value(std::string_view comment, const option& known_option) {
 
 std::string hint_for(const command_table& table, const std::string& name) {
     if (const auto advice = advise_on_foreign_option(table.name, "--" + name); !advice.empty())
-        return fmt::format("; {}", advice);
+        return std::format("; {}", advice);
     const std::string meant = nearest_option(table, name);
     return meant.empty() ? "" : "; did you mean " + table.find(meant)->long_name().substr(2) + "?";
 }
@@ -52,14 +51,14 @@ option_values read_config(const command_table& table, const std::string& path,
         if (known == nullptr ? is_for_others : table.typed_only.contains(known->long_name()))
             continue;
         if (known == nullptr || known->is_built_in())
-            throw usage_error(fmt::format("{}: unknown option '{}'{}", entry.place, entry.name,
+            throw usage_error(std::format("{}: unknown option '{}'{}", entry.place, entry.name,
                                           known == nullptr ? hint_for(table, entry.name) : ""));
         const std::string& name = entry.name;
         if (name == "config")
             throw usage_error(
-                fmt::format("{}: a configuration file cannot include another one", entry.place));
+                std::format("{}: a configuration file cannot include another one", entry.place));
         if (may_belong_to_value(entry.comment, *known))
-            warnings.push_back(fmt::format("{}: the value of '{}' ends at '{}', which starts a "
+            warnings.push_back(std::format("{}: the value of '{}' ends at '{}', which starts a "
                                            "comment; quote the value to keep all of it",
                                            entry.place, name, entry.comment.front()));
         result[name].push_back({entry.value, entry.place, !entry.is_in_section});

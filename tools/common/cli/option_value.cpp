@@ -4,9 +4,8 @@
 #include <common/encoding/text.hpp>
 #include <taskwire/printable.hpp>
 
-#include <fmt/format.h>
-
 #include <algorithm>
+#include <format>
 #include <initializer_list>
 #include <iterator>
 #include <utility>
@@ -45,7 +44,7 @@ std::string spell(char control) {
     case '\t':
         return "\\t";
     default:
-        return fmt::format("\\x{:02x}", static_cast<unsigned char>(control));
+        return std::format("\\x{:02x}", static_cast<unsigned char>(control));
     }
 }
 
@@ -60,14 +59,14 @@ std::string fault_of_characters(std::string_view text) {
         return static_cast<unsigned char>(c) < ' ' || c == '\x7f';
     });
     if (control != text.end())
-        return fmt::format("must not contain a control character ({})", spell(*control));
+        return std::format("must not contain a control character ({})", spell(*control));
     return text.contains(utf8_mark) ? "must not contain a byte order mark (BOM), which is invisible"
                                     : "";
 }
 
 std::string fault_of_size(std::string_view text) {
     return text.size() > short_string_size_max
-               ? fmt::format("must not be longer than {} bytes", short_string_size_max)
+               ? std::format("must not be longer than {} bytes", short_string_size_max)
                : "";
 }
 

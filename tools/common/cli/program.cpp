@@ -6,10 +6,9 @@
 #include <common/cli/usage_error.hpp>
 #include <common/console/password_mask.hpp>
 #include <common/console/reporter.hpp>
+#include <common/encoding/text.hpp>
 #include <common/io/descriptor.hpp>
 #include <common/task_format/format.hpp>
-
-#include <fmt/format.h>
 
 #include <unistd.h>
 
@@ -18,6 +17,7 @@
 #include <csignal>
 #include <cstdio>
 #include <exception>
+#include <format>
 #include <new>
 #include <system_error>
 
@@ -38,12 +38,12 @@ std::string remedy_for(const invocation& call, const correction& meant) {
     const auto wrong = std::find(arguments.begin(), arguments.end(), meant.wrong);
     if (std::ranges::count(arguments, meant.wrong) == 1 && !meant.right.empty()) {
         arguments.insert(arguments.erase(wrong), meant.right.begin(), meant.right.end());
-        const std::string command = fmt::format("{} {}", call.command, fmt::join(arguments, " "));
+        const std::string command = std::format("{} {}", call.command, joined(arguments, " "));
         if (command.size() <= command_size_max &&
             std::all_of(arguments.begin(), arguments.end(), is_plain))
             return command;
     }
-    return fmt::format("see '{} --help'", call.command);
+    return std::format("see '{} --help'", call.command);
 }
 
 void remember_own_passwords(const invocation& call) {

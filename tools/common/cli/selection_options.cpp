@@ -5,9 +5,8 @@
 #include <common/cli/usage_error.hpp>
 #include <common/encoding/text.hpp>
 
-#include <fmt/format.h>
-
 #include <algorithm>
+#include <format>
 #include <sstream>
 
 namespace taskwire::tools {
@@ -57,17 +56,17 @@ task_selection make_selection(const selection_options& options) {
     for (const std::string& each : options.headers) {
         const std::size_t equals = each.find('=');
         if (equals == 0 || equals == std::string::npos)
-            throw usage_error(fmt::format("--header: '{}' is not of the form NAME=VALUE", each));
+            throw usage_error(std::format("--header: '{}' is not of the form NAME=VALUE", each));
         const std::string name = each.substr(0, equals);
         if (!selection.headers.emplace(name, each.substr(equals + 1)).second)
-            throw usage_error(fmt::format(
+            throw usage_error(std::format(
                 "--header: '{}' is given twice; run the command once for each value", name));
     }
     if (selection.headers.size() > task_selection::header_count_max)
-        throw usage_error(fmt::format("--header can be given at most {} times",
+        throw usage_error(std::format("--header can be given at most {} times",
                                       task_selection::header_count_max));
     if (selection.body_pattern.size() > task_selection::pattern_size_max)
-        throw usage_error(fmt::format("--match must not be longer than {} bytes",
+        throw usage_error(std::format("--match must not be longer than {} bytes",
                                       task_selection::pattern_size_max));
     return selection;
 }
@@ -75,17 +74,17 @@ task_selection make_selection(const selection_options& options) {
 void report_missing_ids(reporter& log, std::string_view tasks, const std::vector<std::string>& ids,
                         bool has_filters) {
     for (std::size_t index = 0; index < std::min(ids.size(), reported_id_count_max); ++index)
-        log.error(fmt::format("no {} has the id '{}'{}", tasks, ids[index],
+        log.error(std::format("no {} has the id '{}'{}", tasks, ids[index],
                               has_filters ? " and matches the filters" : ""));
     if (ids.size() > reported_id_count_max)
-        log.error(fmt::format("{} ids in all were not found", grouped(ids.size())));
+        log.error(std::format("{} ids in all were not found", grouped(ids.size())));
 }
 
 void report_no_match(reporter& log, std::string_view tasks, const task_selection& selection) {
     const bool may_be_regex =
         selection.body_pattern.find_first_of("[(|+?\\") != std::string::npos ||
         selection.body_pattern.contains(".*");
-    log.warning(fmt::format("no {} matches the selection{}", tasks,
+    log.warning(std::format("no {} matches the selection{}", tasks,
                             may_be_regex ? "; --match knows only *, ^ and $" : ""));
 }
 

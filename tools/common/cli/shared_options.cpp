@@ -8,13 +8,12 @@
 
 #include <taskwire/uri.hpp>
 
-#include <fmt/format.h>
-
 #include <unistd.h>
 
 #include <algorithm>
 #include <cerrno>
 #include <cstdlib>
+#include <format>
 #include <string_view>
 #include <system_error>
 
@@ -36,7 +35,7 @@ std::string parse_heartbeat(const std::string& text, std::optional<std::chrono::
     return {};
 }
 
-std::string joined(const std::vector<std::string>& urls) {
+std::string url_list(const std::vector<std::string>& urls) {
     std::string result;
     for (const std::string& each : urls)
         result += (result.empty() ? "" : ",") + std::string(trimmed(each));
@@ -50,7 +49,7 @@ struct sourced_url {
 
 sourced_url find_url(const shared_options& options, const std::string& url_option = "--url") {
     if (!options.urls.empty())
-        return {joined(options.urls), url_option};
+        return {url_list(options.urls), url_option};
     if (!options.url_file.empty())
         return {read_url_file(options.url_file, url_option + "-file"), url_option + "-file"};
     const char* from_environment = std::getenv("AMQP_URL");
@@ -62,14 +61,14 @@ void check_urls(std::string_view urls, const std::string& source) {
     for (const std::string_view each : split_uris(urls)) {
         uri parsed;
         if (const uri_error fault = parse_uri(each, parsed))
-            throw usage_error(fmt::format("{}: {}", source, fault.message));
+            throw usage_error(std::format("{}: {}", source, fault.message));
     }
 }
 
 /// Called before connecting: an unreadable file is no reason to try again.
 void check_readable(const char* option, const std::string& path) {
     if (!path.empty() && ::access(path.c_str(), R_OK) != 0)
-        throw usage_error(fmt::format("{}: cannot read {}: {}", option, path,
+        throw usage_error(std::format("{}: cannot read {}: {}", option, path,
                                       std::error_code(errno, std::generic_category()).message()),
                           exit_code::no_input);
 }
@@ -85,7 +84,7 @@ void check_tls_is_used(const shared_options& options, const connect_options& to)
                         : options.insecure      ? "--insecure"
                                                 : nullptr;
     if (given != nullptr)
-        throw usage_error(fmt::format("{} needs an amqps:// URL", given));
+        throw usage_error(std::format("{} needs an amqps:// URL", given));
 }
 
 void apply_tls(const shared_options& options, connect_options& to) {
@@ -163,7 +162,7 @@ option_group other_options(shared_options& out) {
 }
 
 std::string spell_reconnect(const reconnect_choice& how) {
-    return how.at_most ? fmt::format("{}s", *how.at_most / std::chrono::seconds{1}) : "forever";
+    return how.at_most ? std::format("{}s", *how.at_most / std::chrono::seconds{1}) : "forever";
 }
 
 binding parse_binding(std::string text) {
@@ -172,7 +171,7 @@ binding parse_binding(std::string text) {
     while (colon != std::string::npos && colon > 0 && text[colon - 1] == '\\')
         colon = text.erase(colon - 1, 1).find(':', colon);
     if (colon == std::string::npos)
-        throw usage_error(fmt::format("--bind: '{}' is not of the form EXCHANGE:KEY; for an empty "
+        throw usage_error(std::format("--bind: '{}' is not of the form EXCHANGE:KEY; for an empty "
                                       "key, end it with the colon",
                                       text));
     binding result{text.substr(0, colon), text.substr(colon + 1)};
@@ -250,7 +249,7 @@ std::string parse_reconnect(const std::string& text, reconnect_choice& out) {
     }
     std::chrono::milliseconds time{0};
     if (text != "no" && !parse_duration(text, time).empty())
-        return fmt::format("'{}' is not forever, no, or a time such as 60s", text);
+        return std::format("'{}' is not forever, no, or a time such as 60s", text);
     out.at_most = time;
     return {};
 }
@@ -261,7 +260,7 @@ std::string read_url_file(const std::string& path, const std::string& option) {
     const std::string content = read_text_file(option.c_str(), path);
     std::string line(trimmed(std::string_view{content}.substr(0, content.find('\n'))));
     if (line.empty())
-        throw usage_error(fmt::format("{}: the first line of {} is empty", option, path));
+        throw usage_error(std::format("{}: the first line of {} is empty", option, path));
     return line;
 }
 
@@ -278,7 +277,7 @@ connect_options resolve(const shared_options& options, const std::string& connec
         result = connect_options::from_uri(urls);
     } catch (const std::system_error& fault) { // each URL is well-formed
         const std::string_view text = fault.what();
-        throw usage_error(fmt::format("{}: {}", source,
+        throw usage_error(std::format("{}: {}", source,
                                       text.substr(0, text.rfind(": " + fault.code().message()))));
     }
     // The result does not tell the library's default from a URL's value, so look at the URL again.
@@ -302,7 +301,7 @@ std::vector<std::string> warnings_of(const connect_options& to) {
     std::vector<std::string> result;
     result.reserve(to.unknown_parameters.size() + 1);
     for (const std::string& key : to.unknown_parameters)
-        result.push_back(fmt::format("ignoring the unknown URL parameter '{}'", key));
+        result.push_back(std::format("ignoring the unknown URL parameter '{}'", key));
     if (to.tls.insecure_no_verification)
         result.emplace_back("the broker's certificate is not verified: an attacker on the network "
                             "could read and change the traffic");

@@ -3,8 +3,7 @@
 #include <common/cli/shared_options.hpp>
 #include <common/cli/shell_word.hpp>
 
-#include <fmt/format.h>
-
+#include <format>
 #include <utility>
 
 namespace taskwire::tools {
@@ -29,11 +28,11 @@ void remember_connection_options(const shared_options& options) {
                                      {"--cert", options.cert},
                                      {"--key", options.key}})
         if (!path.empty())
-            repeated_options += fmt::format(" {} {}", name, shell_word(path));
+            repeated_options += std::format(" {} {}", name, shell_word(path));
 }
 
 std::string command_without_url(std::string_view subcommand, std::string_view arguments) {
-    return fmt::format("taskwire {}{} {}", subcommand, repeated_options, arguments);
+    return std::format("taskwire {}{} {}", subcommand, repeated_options, arguments);
 }
 
 std::string suggested_command(std::string_view subcommand, std::string_view arguments) {

@@ -1,12 +1,12 @@
 #pragma once
 
 #include <common/cli/option.hpp>
+#include <common/encoding/text.hpp>
 #include <common/units/duration.hpp>
 #include <common/units/number.hpp>
 
-#include <fmt/format.h>
-
 #include <chrono>
+#include <format>
 #include <optional>
 #include <string>
 #include <type_traits>
@@ -96,7 +96,7 @@ option_value one_of(std::string name, Value& out, const choices<Value>& all,
             usual = word;
     }
     if (refusal.empty())
-        refusal = fmt::format("is not one of {}", fmt::join(words, ", "));
+        refusal = std::format("is not one of {}", joined(words, ", "));
     const auto parse = [all, refusal](const std::string& typed, Value& to) {
         for (const auto& [word, value] : all) {
             if (typed == word) {
@@ -104,7 +104,7 @@ option_value one_of(std::string name, Value& out, const choices<Value>& all,
                 return std::string{};
             }
         }
-        return fmt::format("'{}' {}", typed, refusal);
+        return std::format("'{}' {}", typed, refusal);
     };
     return parsed(std::move(name), out, parse, usual, words);
 }
@@ -113,7 +113,7 @@ option_value one_of(std::string name, Value& out, const choices<Value>& all,
 template <class Value>
 option_value either(std::string name, Value& out, const choices<Value>& both) {
     return one_of(std::move(name), out, both,
-                  fmt::format("is neither {} nor {}", both.front().first, both.back().first));
+                  std::format("is neither {} nor {}", both.front().first, both.back().first));
 }
 
 } // namespace taskwire::tools::takes

@@ -5,9 +5,8 @@
 #include <common/encoding/text.hpp>
 #include <common/io/descriptor.hpp>
 
-#include <fmt/format.h>
-
 #include <filesystem>
+#include <format>
 #include <map>
 
 namespace taskwire::tools {
@@ -30,10 +29,10 @@ std::string with_plain_line_ends(std::string_view text) {
 std::string read_text_file(const char* option, const std::string& path, std::size_t size_max) {
     std::string content;
     if (const std::error_code fault = read_file(path, size_max, content))
-        throw usage_error(fmt::format("{}: cannot read {}: {}", option, path, fault.message()),
+        throw usage_error(std::format("{}: cannot read {}: {}", option, path, fault.message()),
                           exit_code::no_input);
     if (has_utf16_mark(content) || content.contains('\0'))
-        throw usage_error(fmt::format(
+        throw usage_error(std::format(
             "{}: {} is in UTF-16 or contains a NUL byte; save it as UTF-8", option, path));
     if (content.starts_with(utf8_mark))
         content.erase(0, utf8_mark.size());
@@ -50,7 +49,7 @@ std::string read_if_pipe(const char* option, const std::string& path) {
     if (content.empty())
         content = read_text_file(option, path);
     if (content.empty())
-        throw usage_error(fmt::format("{}: {} is empty", option, path), exit_code::no_input);
+        throw usage_error(std::format("{}: {} is empty", option, path), exit_code::no_input);
     return content;
 }
 

@@ -1,11 +1,10 @@
 #include <common/console/journal.hpp>
 
-#include <fmt/format.h>
-
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include <cstdlib>
+#include <format>
 
 namespace taskwire::tools {
 
@@ -13,7 +12,7 @@ bool is_journal(int descriptor) {
     const char* const stream = std::getenv("JOURNAL_STREAM");
     struct stat file{};
     return stream != nullptr && ::fstat(descriptor, &file) == 0 &&
-           stream == fmt::format("{}:{}", file.st_dev, file.st_ino);
+           stream == std::format("{}:{}", file.st_dev, file.st_ino);
 }
 
 std::string with_journal_priority(std::string_view level, std::string lines) {

@@ -3,9 +3,8 @@
 #include <common/units/duration.hpp>
 #include <common/units/number.hpp>
 
-#include <fmt/format.h>
-
 #include <algorithm>
+#include <format>
 #include <vector>
 
 namespace taskwire::tools {
@@ -60,7 +59,7 @@ constexpr std::string_view no_connection = "no connection";
 
 /// In whole seconds: tenths would only flicker.
 std::string render_left(std::chrono::milliseconds left) {
-    return left < std::chrono::minutes(1) ? fmt::format("{}s", left.count() / 1000)
+    return left < std::chrono::minutes(1) ? std::format("{}s", left.count() / 1000)
                                           : format_duration(left);
 }
 
@@ -75,7 +74,7 @@ std::optional<std::chrono::milliseconds> remaining_time(std::uint64_t left, doub
 }
 
 std::string render(const producer_progress& progress, std::size_t width) {
-    const std::string unconfirmed = fmt::format("unconfirmed {}", grouped(progress.unconfirmed));
+    const std::string unconfirmed = std::format("unconfirmed {}", grouped(progress.unconfirmed));
     const std::string rate = format_rate(progress.rate_per_s);
     if (!progress.total || *progress.total == 0) {
         std::vector<part> parts = {{grouped(progress.done), 0}, {rate, 2}, {unconfirmed, 3}};
@@ -87,8 +86,8 @@ std::string render(const producer_progress& progress, std::size_t width) {
     const std::uint64_t total = std::max(*progress.total, progress.done);
     const double share = static_cast<double>(progress.done) / static_cast<double>(total);
     std::vector<part> parts = {
-        {fmt::format("{}/{}", grouped(progress.done), grouped(total)), 0},
-        {fmt::format("{}%", static_cast<int>(share * 100.0)), 1},
+        {std::format("{}/{}", grouped(progress.done), grouped(total)), 0},
+        {std::format("{}%", static_cast<int>(share * 100.0)), 1},
         {rate, 2},
         {unconfirmed, 4},
     };
@@ -106,9 +105,9 @@ std::string render(const producer_progress& progress, std::size_t width) {
 }
 
 std::string render(const result_progress& progress, std::size_t width) {
-    std::vector<part> parts = {{fmt::format("done {}", grouped(progress.done)), 0},
-                               {fmt::format("failed {}", grouped(progress.failed)), 1},
-                               {fmt::format("remaining {}", grouped(progress.remaining)), 2},
+    std::vector<part> parts = {{std::format("done {}", grouped(progress.done)), 0},
+                               {std::format("failed {}", grouped(progress.failed)), 1},
+                               {std::format("remaining {}", grouped(progress.remaining)), 2},
                                {format_rate(progress.rate_per_s), 4}};
     if (!progress.is_connected)
         parts.push_back({std::string(no_connection), 1});
@@ -118,15 +117,15 @@ std::string render(const result_progress& progress, std::size_t width) {
 }
 
 std::string render(const worker_status& status, std::size_t width) {
-    std::vector<part> parts = {{fmt::format("ok {}", grouped(status.ok)), 0}};
+    std::vector<part> parts = {{std::format("ok {}", grouped(status.ok)), 0}};
     if (status.retried)
-        parts.push_back({fmt::format("retried {}", grouped(*status.retried)), 4});
+        parts.push_back({std::format("retried {}", grouped(*status.retried)), 4});
     if (status.next_retry_in)
         parts.push_back({"next " + render_left(*status.next_retry_in), 5});
-    parts.push_back({fmt::format("failed {}", grouped(status.failed)), 1});
-    parts.push_back({fmt::format("{}/{} busy", status.busy, status.slots), 2});
+    parts.push_back({std::format("failed {}", grouped(status.failed)), 1});
+    parts.push_back({std::format("{}/{} busy", status.busy, status.slots), 2});
     if (status.ready)
-        parts.push_back({fmt::format("ready {}", grouped(*status.ready)), 3});
+        parts.push_back({std::format("ready {}", grouped(*status.ready)), 3});
     parts.push_back({format_rate(status.rate_per_s), 5});
     if (!status.is_connected) {
         parts.push_back({std::string(no_connection), 1});

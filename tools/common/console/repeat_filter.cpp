@@ -1,6 +1,6 @@
 #include <common/console/repeat_filter.hpp>
 
-#include <fmt/format.h>
+#include <format>
 
 namespace taskwire::tools {
 
@@ -28,7 +28,7 @@ bool repeat_filter::admit(std::string_view complaint) {
 void repeat_filter::report_counts() const {
     for (const auto& [kind, seen] : kinds_)
         if (seen.count > printed_count_max)
-            log_.important_warning(fmt::format("{} more like this, of which the last is: {}",
+            log_.important_warning(std::format("{} more like this, of which the last is: {}",
                                                seen.count - printed_count_max, seen.last));
 }
 

@@ -2,11 +2,10 @@
 
 #include <common/console/journal.hpp>
 
-#include <fmt/format.h>
-
 #include <fcntl.h>
 
 #include <algorithm>
+#include <format>
 #include <utility>
 
 namespace taskwire::tools {
@@ -120,7 +119,7 @@ void stderr_buffer::write_notice() {
         notices_.pop_front();
     const std::uint64_t count = std::exchange(dropped_count_, 0);
     notices_.push_back({out_.queued(), count});
-    const std::string text = fmt::format("[{} lines dropped: they were not read in time]", count);
+    const std::string text = std::format("[{} lines dropped: they were not read in time]", count);
     out_.write_at_once(with_journal_priority(
         "warning", format_ != nullptr ? format_("warning", text, {}) : text + "\n"));
 }

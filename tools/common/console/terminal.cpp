@@ -1,11 +1,10 @@
 #include <common/console/terminal.hpp>
 
-#include <fmt/format.h>
-
 #include <sys/ioctl.h>
 #include <unistd.h>
 
 #include <cstdlib>
+#include <format>
 
 namespace taskwire::tools {
 
@@ -23,7 +22,7 @@ std::string parse_color_choice(std::string_view text, color_choice& out) {
     else if (text == "never")
         out = color_choice::never;
     else
-        return fmt::format("'{}' is not one of auto, always, never", text);
+        return std::format("'{}' is not one of auto, always, never", text);
     return {};
 }
 

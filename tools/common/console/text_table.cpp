@@ -2,26 +2,17 @@
 
 #include <common/encoding/text.hpp>
 
-#include <fmt/format.h>
-
 #include <algorithm>
+#include <format>
 
 namespace taskwire::tools {
 
 namespace {
 
-/// Returns the terminal columns that a character takes. A character is two columns wide if fmt adds
-/// no padding to fill a width of 2.
-std::size_t columns_of(std::string_view character) {
-    const bool is_wide =
-        character.size() > 1 && fmt::formatted_size("{:2}", character) == character.size();
-    return is_wide ? 2 : 1;
-}
-
-/// Returns the terminal columns that `text` takes. fmt pads by columns, so the width can be
+/// Returns the terminal columns that `text` takes. std::format pads by columns, so the width can be
 /// computed from the amount of padding.
-std::size_t width_of(const std::string& text) {
-    return 2 * text.size() - fmt::formatted_size("{:{}}", text, text.size());
+std::size_t width_of(std::string_view text) {
+    return 2 * text.size() - std::formatted_size("{:{}}", text, text.size());
 }
 
 } // namespace
@@ -30,7 +21,7 @@ void cut_to_width(std::string& line, std::size_t width_max) {
     std::size_t width = 0;
     for (std::size_t i = 0; i < line.size();) {
         const std::string_view character = first_character(std::string_view(line).substr(i));
-        width += columns_of(character);
+        width += width_of(character);
         if (width > width_max)
             line.resize(i);
         i += character.size();
@@ -48,8 +39,8 @@ std::vector<std::string> align_rows(const std::vector<text_row>& rows,
         std::string& line = lines.emplace_back();
         for (std::size_t column = 0; column < widths.size(); ++column)
             line += alignments[column] == '<'
-                        ? fmt::format("{:<{}}  ", row[column], widths[column])
-                        : fmt::format("{:>{}}  ", row[column], widths[column]);
+                        ? std::format("{:<{}}  ", row[column], widths[column])
+                        : std::format("{:>{}}  ", row[column], widths[column]);
         line.erase(line.find_last_not_of(' ') + 1);
     }
     return lines;

@@ -2,9 +2,8 @@
 
 #include <common/encoding/text.hpp>
 
-#include <fmt/format.h>
-
 #include <algorithm>
+#include <format>
 
 namespace taskwire::tools {
 
@@ -26,7 +25,7 @@ void append_escaped(std::string& out, std::string_view character) {
     if (const auto index = named.find(character); index != std::string_view::npos)
         out.append({'\\', names[index]});
     else if (code < 0xa0)
-        out += fmt::format("\\u{:04x}", code);
+        out += std::format("\\u{:04x}", code);
     else
         out += character;
 }
@@ -40,7 +39,7 @@ std::string explain_json_error(const nlohmann::json::exception& why) {
     const std::size_t dash = fault_text.find(" - ");
     return dash == std::string_view::npos
                ? "this number is too large"
-               : fmt::format("not JSON: {}", fault_text.substr(dash + 3));
+               : std::format("not JSON: {}", fault_text.substr(dash + 3));
 }
 
 void append_json(std::string& out, const nlohmann::ordered_json& value) {

@@ -2,11 +2,10 @@
 
 #include <common/encoding/text.hpp>
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <cmath>
 #include <cstdint>
+#include <format>
 #include <limits>
 #include <set>
 #include <string>
@@ -79,7 +78,7 @@ json to_json(const field_value& value) {
     if (const auto text = value.as_string())
         return std::string(*text);
     if (const auto number = value.as_decimal()) // std::pow would make each start load libm
-        return std::stod(fmt::format("{}e-{}", number->unscaled, number->scale));
+        return std::stod(std::format("{}e-{}", number->unscaled, number->scale));
     if (const auto instant = value.as_timestamp())
         return instant->seconds;
     if (const auto fields = value.as_table())

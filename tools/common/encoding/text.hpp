@@ -2,6 +2,7 @@
 
 #include <string>
 #include <string_view>
+#include <utility>
 
 namespace taskwire::tools {
 
@@ -21,6 +22,15 @@ std::string_view trimmed(std::string_view text);
 
 /// Returns at most the first `size_max` bytes, without splitting a character.
 std::string_view shortened(std::string_view text, std::size_t size_max);
+
+/// Returns the texts of a range, with the separator between them.
+template <class Texts>
+std::string joined(const Texts& texts, std::string_view separator) {
+    std::string result;
+    for (std::string_view prefix; const auto& text : texts)
+        result.append(std::exchange(prefix, separator)).append(text);
+    return result;
+}
 
 /// The last line of a program's output that is not blank, as a terminal shows it: without colours,
 /// and from the last carriage return on, by which a progress bar redraws itself.

@@ -4,7 +4,8 @@
 
 #include <asio/ip/tcp.hpp>
 #include <asio/local/stream_protocol.hpp>
-#include <fmt/format.h>
+
+#include <format>
 
 #include <sys/un.h>
 
@@ -17,7 +18,7 @@ std::string parse_address(std::string_view text, address& out) {
         text.remove_prefix(text.starts_with(scheme) ? scheme.size() : 0);
         constexpr std::size_t size_max = sizeof(sockaddr_un::sun_path) - 1;
         if (text.empty() || text.size() > size_max)
-            return fmt::format("a socket path must have 1 to {} bytes", size_max);
+            return std::format("a socket path must have 1 to {} bytes", size_max);
         out = {.path = std::string(text)};
         return {};
     }
@@ -25,7 +26,7 @@ std::string parse_address(std::string_view text, address& out) {
     std::uint64_t port = 0;
     if (colon == 0 || text.find('/') != none ||
         !parse_number(text.substr(colon + 1), {1, 65'535}, port).empty())
-        return fmt::format("'{}' is not an address such as 8080, 0.0.0.0:8080 or /run/worker.sock",
+        return std::format("'{}' is not an address such as 8080, 0.0.0.0:8080 or /run/worker.sock",
                            text);
     out = {.port = std::to_string(port)};
     if (colon != none)

@@ -1,8 +1,8 @@
 #include <common/health/server.hpp>
 
+#include <common/units/time_point.hpp>
+
 #include <asio/write.hpp>
-#include <fmt/chrono.h>
-#include <fmt/format.h>
 
 #include <sys/socket.h>
 #include <unistd.h>
@@ -10,6 +10,7 @@
 #include <array>
 #include <ctime>
 #include <filesystem>
+#include <format>
 #include <utility>
 
 namespace taskwire::tools::health {
@@ -36,11 +37,12 @@ std::string_view phrase_of(int status) {
 
 /// The version in the type is that of Prometheus's text format.
 std::string encode(const response& what, bool with_body) {
-    return fmt::format(
-        "HTTP/1.1 {} {}\r\nDate: {:%a, %d %b %Y %H:%M:%S} GMT\r\n"
+    return std::format(
+        "HTTP/1.1 {} {}\r\nDate: {}\r\n"
         "Content-Type: text/plain; version=0.0.4; charset=utf-8\r\n"
         "Content-Length: {}\r\nAllow: GET, HEAD, OPTIONS\r\nConnection: close\r\n\r\n{}",
-        what.status, phrase_of(what.status), fmt::gmtime(std::time(nullptr)), what.text.size(),
+        what.status, phrase_of(what.status),
+        format_utc_time(std::time(nullptr), "%a, %d %b %Y %T GMT"), what.text.size(),
         with_body ? what.text : "");
 }
 
@@ -66,7 +68,7 @@ struct server::visit {
 };
 
 std::string explain_listen_error(const address& where, const std::system_error& why) {
-    return fmt::format("--health: cannot listen on {}: {}; give another address", where.text(),
+    return std::format("--health: cannot listen on {}: {}; give another address", where.text(),
                        why.code().message());
 }
 

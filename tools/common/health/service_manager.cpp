@@ -2,8 +2,6 @@
 
 #include <common/units/number.hpp>
 
-#include <fmt/format.h>
-
 #include <sys/socket.h>
 #include <sys/un.h>
 #include <unistd.h>
@@ -11,6 +9,7 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdlib>
+#include <format>
 
 namespace taskwire::tools::health {
 namespace {
@@ -42,13 +41,13 @@ service_manager::service_manager() : path_(variable("NOTIFY_SOCKET")) {
 void service_manager::report(service_phase phase, std::string_view status, bool has_tasks) {
     if (phase == service_phase::starting && has_seen_outage_)
         phase = service_phase::ready;
-    std::string text = fmt::format("STATUS={}\n", status);
+    std::string text = std::format("STATUS={}\n", status);
     if (phase != told_)
         text += phase == service_phase::ready ? "READY=1\n" : "STOPPING=1\n";
     if (has_watchdog_)
         text += "WATCHDOG=1\n";
     if (phase == service_phase::stopping && has_tasks)
-        text += fmt::format("EXTEND_TIMEOUT_USEC={}\n", stop_extension.count());
+        text += std::format("EXTEND_TIMEOUT_USEC={}\n", stop_extension.count());
     sockaddr_un to{.sun_family = AF_UNIX, .sun_path = {}};
     const std::size_t size =
         offsetof(sockaddr_un, sun_path) + path_.copy(std::data(to.sun_path), sizeof to.sun_path);

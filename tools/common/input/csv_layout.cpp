@@ -4,9 +4,8 @@
 #include <common/input/csv_sample.hpp>
 #include <common/input/format_hints.hpp>
 
-#include <fmt/format.h>
-
 #include <algorithm>
+#include <format>
 #include <map>
 #include <set>
 #include <span>
@@ -23,7 +22,7 @@ constexpr std::string_view header_remedy =
     "give --header-line N with the line number of the header";
 
 std::string quoted_name(std::string_view name) {
-    return fmt::format("'{}'", name == "\t" ? "\\t" : name.substr(0, shown_name_size));
+    return std::format("'{}'", name == "\t" ? "\\t" : name.substr(0, shown_name_size));
 }
 
 /// True if the text starts like the output of R's write.table, which separates cells with spaces:
@@ -175,7 +174,7 @@ class layout_finder {
             const auto name = [](const csv_sample& candidate) {
                 return quoted_name(std::string(1, candidate.separator.value_or(' ')));
             };
-            fail(fmt::format("line {}: the separator could be {} or {}", best->rows.front().line,
+            fail(std::format("line {}: the separator could be {} or {}", best->rows.front().line,
                              name(*best), name(*rival)),
                  "choose one with --separator");
         }
@@ -188,7 +187,7 @@ class layout_finder {
             fail("there is no complete row in the first MiB",
                  "check for a quote that is not closed");
         else if (options_.header_line > 1)
-            fail(fmt::format("there is no header at line {}", options_.header_line.value_or(1)),
+            fail(std::format("there is no header at line {}", options_.header_line.value_or(1)),
                  "check --header-line");
     }
 
@@ -209,7 +208,7 @@ class layout_finder {
         layout_.may_lack_quoting = std::ranges::none_of(table, shows_quoting);
         const auto found = std::ranges::find_if(table, is_doubtful);
         if (layout_.may_lack_quoting && found != table.end())
-            fail(fmt::format("line {}: {}", found->line,
+            fail(std::format("line {}: {}", found->line,
                              found->fault.empty()
                                  ? joined_rows
                                  : "a cell starts with a quote, but is not a quoted cell"),
@@ -219,7 +218,7 @@ class layout_finder {
         });
         const auto bare = std::ranges::find_if(table, has_bare_quote);
         if (layout_.may_lack_quoting && quoted != table.end() && bare != table.end())
-            fail(fmt::format("line {}: a cell is in quotes, but line {} has a quote as an ordinary "
+            fail(std::format("line {}: a cell is in quotes, but line {} has a quote as an ordinary "
                              "character",
                              quoted->line, bare->line),
                  std::string(quoting_remedy));
@@ -231,7 +230,7 @@ class layout_finder {
         const std::size_t index = sample.rows.size() - table.size();
         if (sample.rows.size() == sample_row_count &&
             std::ranges::all_of(sample.rows, is_comment_row))
-            return fail(fmt::format("lines {} to {} look like comments", sample.rows.front().line,
+            return fail(std::format("lines {} to {} look like comments", sample.rows.front().line,
                                     sample.rows.back().line),
                         std::string(header_remedy));
         if (index > 0 && !options_.separator && may_be_column_of_lists(sample, index))
@@ -245,9 +244,9 @@ class layout_finder {
         if (full.line > header.line && (index > 0 || has_one_value(header) || lacks_cells))
             fail_as_too_narrow(header, index == 0 ? wider : nullptr);
         else if ((table.size() > 2 || can_grow_) && starts_with_spread_title(table))
-            fail(fmt::format("line {}: the header is unclear, because this line lacks names",
+            fail(std::format("line {}: the header is unclear, because this line lacks names",
                              header.line),
-                 fmt::format("if it is a title, give --header-line {}, or else --header-line {}",
+                 std::format("if it is a title, give --header-line {}, or else --header-line {}",
                              table[1].line, header.line));
     }
 
@@ -256,11 +255,11 @@ class layout_finder {
     void fail_as_too_narrow(const sample_row& row, const sample_row* header) {
         std::string remedy(header_remedy);
         if (header != nullptr && !looks_like_header(row.cells))
-            remedy = fmt::format("if it is a title, give --header-line {}", header->line);
+            remedy = std::format("if it is a title, give --header-line {}", header->line);
         else if (row.cells.size() == 1)
             remedy += ", even if there is only one column";
         remedy += "; if names are missing, give --columns NAME,NAME,… or --ragged";
-        fail(fmt::format("line {}: the header is unclear, because {}", row.line,
+        fail(std::format("line {}: the header is unclear, because {}", row.line,
                          row.cells.size() > 1 && has_one_value(row)
                              ? "this line has only one name"
                              : "rows below are wider than this line"),
@@ -285,11 +284,11 @@ class layout_finder {
         layout_.header = header.cells;
         layout_.header_line = header.line;
         if (!header.fault.empty())
-            return fail(fmt::format("line {}: {}", header.line, header.fault),
+            return fail(std::format("line {}: {}", header.line, header.fault),
                         "if this line is not the header, give --header-line N");
         if (has_title) {
             layout_.warnings.push_back(
-                fmt::format("line {} is the header, and the lines above it are skipped as a title; "
+                std::format("line {} is the header, and the lines above it are skipped as a title; "
                             "if that is wrong, give --header-line N",
                             header.line));
         }
@@ -302,13 +301,13 @@ class layout_finder {
             if (!options_.header_line)
                 warn_of_doubtful_header(table);
         } else if (!options_.header_line) {
-            layout_.warnings.push_back(fmt::format("--columns replaces the header in line {}; if "
+            layout_.warnings.push_back(std::format("--columns replaces the header in line {}; if "
                                                    "that line is a task, give --no-header",
                                                    header.line));
         }
         if (!options_.header_line && starts_with_data(table))
-            fail(fmt::format("line {}: the header looks like data", header.line),
-                 fmt::format("if it is a task, give --no-header; if it is the header, give "
+            fail(std::format("line {}: the header looks like data", header.line),
+                 std::format("if it is a task, give --no-header; if it is the header, give "
                              "--header-line {}; if it is a title, give the header's line",
                              header.line));
     }
@@ -324,7 +323,7 @@ class layout_finder {
     void warn_of_doubtful_header(std::span<const sample_row> table) {
         const sample_row& header = table.front();
         const auto warn = [&](std::string_view doubt) {
-            layout_.warnings.push_back(fmt::format("line {0} is taken as the header, although it "
+            layout_.warnings.push_back(std::format("line {0} is taken as the header, although it "
                                                    "{1}; --header-line {0} confirms the header",
                                                    header.line, doubt));
         };
@@ -350,10 +349,10 @@ class layout_finder {
             layout_.columns.push_back({std::string(name), std::string(name)});
             const auto [first, is_new] = numbers.emplace(name, layout_.columns.size());
             if (!is_utf8(name))
-                fail(fmt::format("line {}: the header is not UTF-8", header.line),
+                fail(std::format("line {}: the header is not UTF-8", header.line),
                      std::string(encoding_remedy));
             if (!is_new && !name.empty()) {
-                fail(fmt::format("line {}: columns {} and {} have the same name, {}", header.line,
+                fail(std::format("line {}: columns {} and {} have the same name, {}", header.line,
                                  first->second, layout_.columns.size(), quoted_name(name)),
                      "if this line is a task, give --no-header; if it is the header, name all "
                      "columns with --columns NAME,NAME,…");
@@ -369,7 +368,7 @@ class layout_finder {
         };
         if (!options_.allows_ragged_rows &&
             2 * static_cast<std::size_t>(std::ranges::count_if(rows, is_longer)) > rows.size())
-            fail(fmt::format("line {}: the header has fewer cells than most rows", header_line),
+            fail(std::format("line {}: the header has fewer cells than most rows", header_line),
                  "name all columns with --columns NAME,NAME,…, or give --ragged to number the last "
                  "ones; if this line is a title, give --header-line N");
     }

@@ -4,9 +4,8 @@
 #include <common/encoding/text.hpp>
 #include <common/input/csv_sample.hpp>
 
-#include <fmt/format.h>
-
 #include <algorithm>
+#include <format>
 #include <utility>
 
 namespace taskwire::tools {
@@ -37,7 +36,7 @@ input_fault make_resumable_fault(std::string problem, const std::string& options
 std::string describe_lack_of_tasks(std::uint64_t header_line) {
     if (header_line == 0)
         return "the input has no header and no rows";
-    return fmt::format(
+    return std::format(
         "line {} is taken as the header, and no task follows it; if it is data, give --no-header",
         header_line);
 }
@@ -85,11 +84,11 @@ void csv_reader::read_rows(csv_scanner& scanner, bool is_last, record_batch& out
         }
         add_piece(row->size, row->line, true, out);
         if (row->fault == unclosed_quote)
-            out.fault = {fmt::format("line {}: {}", row->line, unclosed_quote),
+            out.fault = {std::format("line {}: {}", row->line, unclosed_quote),
                          "correct it, or give --quoting off"};
         else if (scanner.next_line() > row->line + 1)
             out.warnings.push_back(
-                fmt::format("the row in line {} has {} line breaks; check for a stray quote",
+                std::format("the row in line {} has {} line breaks; check for a stray quote",
                             row->line, scanner.next_line() - row->line));
     }
     if (is_in_large_row_ || buffer_.size() - taken_ > size_max_)
@@ -102,9 +101,9 @@ void csv_reader::add_row(const csv_row& row, bool spans_lines, record_batch& out
     if (match == header_match::other_order) {
         unparsed_line_ = row.line;
         out.fault = make_resumable_fault(
-            fmt::format("line {}: the header is repeated with its columns in another order",
+            std::format("line {}: the header is repeated with its columns in another order",
                         row.line),
-            fmt::format("--header-line {}{}", row.line,
+            std::format("--header-line {}{}", row.line,
                         options_.columns.empty() ? "" : ", and --columns in the new order"));
         return;
     }
@@ -113,12 +112,12 @@ void csv_reader::add_row(const csv_row& row, bool spans_lines, record_batch& out
         !titles_.empty() && !row.is_empty() && std::ranges::count(titles_, bare_line(source)) > 0;
     if (repeats_title && parse_separator_line(bare_line(source))) {
         out.warnings.push_back(
-            fmt::format("line {} repeats the sep= line, and is skipped", row.line));
+            std::format("line {} repeats the sep= line, and is skipped", row.line));
         return;
     }
     if (match == header_match::same_order) {
         const bool is_skipped = named_width_ > 1;
-        out.warnings.push_back(fmt::format(
+        out.warnings.push_back(std::format(
             "line {} repeats the header, {}", row.line,
             is_skipped ? "and is skipped"
                        : "but becomes a task, because it could be a value of the only column"));
@@ -136,11 +135,11 @@ void csv_reader::add_row(const csv_row& row, bool spans_lines, record_batch& out
     if (layout_.may_lack_quoting && row.has_needless_quotes &&
         !std::exchange(has_reported_quotes_, true))
         out.warnings.push_back(
-            fmt::format("line {}: quotes around a cell are removed, here and below; {}", row.line,
+            std::format("line {}: quotes around a cell are removed, here and below; {}", row.line,
                         quoting_remedy));
     if (row.has_space_after_quote && row.fault.empty() &&
         !std::exchange(has_reported_quotes_, true))
-        out.warnings.push_back(fmt::format(
+        out.warnings.push_back(std::format(
             "line {}: spaces and tabs after a closing quote are removed, here and below",
             row.line));
     std::string& body = bodies_.emplace_back();
@@ -150,14 +149,14 @@ void csv_reader::add_row(const csv_row& row, bool spans_lines, record_batch& out
     if (spans_lines && row.fault != unclosed_quote && options_.quoting == csv_quoting::detected &&
         layout_.separator && joins_complete_rows(source, *layout_.separator, keys_.size())) {
         if (layout_.may_lack_quoting)
-            fault = fmt::format("{}; {}", joined_rows, quoting_remedy);
+            fault = std::format("{}; {}", joined_rows, quoting_remedy);
         else
             out.warnings.push_back(
-                fmt::format("line {}: {}; {}", row.line, joined_rows, quoting_remedy));
+                std::format("line {}: {}; {}", row.line, joined_rows, quoting_remedy));
     }
     if (repeats_title && fault.empty())
         out.warnings.push_back(
-            fmt::format("line {} becomes a task, although it repeats a line above the header; if "
+            std::format("line {} becomes a task, although it repeats a line above the header; if "
                         "it is a title, publish joined files one by one",
                         row.line));
     out.records.push_back({.body = body,
@@ -194,7 +193,7 @@ void csv_reader::watch_for_header(const csv_row& row, record_batch& out) {
     const bool follows_header = previous != 0 && word_row_count_ < 4;
     has_reported_header_ = follows_header || row.line == layout_.second_header_line;
     if (has_reported_header_)
-        out.warnings.push_back(fmt::format(
+        out.warnings.push_back(std::format(
             "line {} becomes a task, although it looks like a header; if the lines "
             "above it are a title, give --header-line N; --header-line {} confirms the header",
             follows_header ? previous : row.line, layout_.header_line));
@@ -212,7 +211,7 @@ void csv_reader::watch_single_column(const csv_row& row, std::string_view source
                            source.find_first_of(usual_separators) != std::string_view::npos;
     if (has_reported_header_)
         out.warnings.push_back(
-            fmt::format("line {0} has a separator, but rows are not split, because the header in "
+            std::format("line {0} has a separator, but rows are not split, because the header in "
                         "line {1} has none; if that line is a title, give --header-line N; "
                         "--header-line {1} confirms the header",
                         row.line, layout_.header_line));
@@ -250,12 +249,12 @@ bool csv_reader::confirm_single_column(std::string_view chunk, more_input more, 
         return true;
     const bool has_header = !layout->fault && layout->header_line >= unparsed_line_;
     const std::uint64_t line = has_header ? layout->header_line : unparsed_line_;
-    const std::string problem = fmt::format(
+    const std::string problem = std::format(
         "line {}: a table follows lines that became tasks of a single column when the input paused",
         line);
     out.fault =
         has_header
-            ? make_resumable_fault(problem, fmt::format("--header-line {}", line))
+            ? make_resumable_fault(problem, std::format("--header-line {}", line))
             : input_fault{
                   problem,
                   "publish the rest as a file of its own, with a header and --header-line N"};
@@ -361,7 +360,7 @@ std::string csv_reader::write_object(const csv_row& row, std::string& out) const
     if (!row.fault.empty())
         return std::string(row.fault);
     if (row.cells.size() < named_width_ && !options_.allows_ragged_rows) {
-        return fmt::format(
+        return std::format(
             "the row has only {} of {} cells; give --ragged to treat the others as empty",
             row.cells.size(), named_width_);
     }
@@ -378,7 +377,7 @@ std::string csv_reader::write_object(const csv_row& row, std::string& out) const
         const std::string number = is_surplus ? std::to_string(column + 1) : "";
         if (is_surplus && (!options_.allows_ragged_rows ||
                            std::ranges::count(layout_.columns, number, &csv_column::name) > 0)) {
-            return fmt::format(
+            return std::format(
                 "the row has a value in column {}, which has no name; quote cells that "
                 "contain the separator, or give --ragged or --columns",
                 number);
@@ -387,7 +386,7 @@ std::string csv_reader::write_object(const csv_row& row, std::string& out) const
         has_key ? out.append(keys_[column]) : out.append("\"").append(number).append("\"");
         out += ':';
         if (!append_json_string(out, value))
-            return fmt::format("column {} is not UTF-8; {}", column + 1, encoding_remedy);
+            return std::format("column {} is not UTF-8; {}", column + 1, encoding_remedy);
     }
     out += '}';
     return {};

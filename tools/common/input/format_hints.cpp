@@ -3,7 +3,7 @@
 #include <common/encoding/text.hpp>
 #include <common/input/csv_sample.hpp>
 
-#include <fmt/format.h>
+#include <format>
 
 namespace taskwire::tools {
 
@@ -26,7 +26,7 @@ std::string_view suggest_format(std::string_view first, std::string_view second)
     if (first.starts_with('[') && (inner.empty() || (has_elements && !second.starts_with('['))))
         return "stdin looks like a JSON array, but each line becomes a task; give --records for a "
                "task per element, or --lines to silence this warning";
-    const std::string both = fmt::format("{}\n{}\n", first, second);
+    const std::string both = std::format("{}\n{}\n", first, second);
     for (const char separator : {',', ';', '\t'}) {
         const csv_sample sample = take_sample(both, true, {separator}, 1, 2);
         if (count_agreeing_rows(sample, true) == 2 && sample.rows.front().width() > 1 &&

@@ -3,9 +3,8 @@
 #include <common/encoding/text.hpp>
 #include <common/input/format_hints.hpp>
 
-#include <fmt/format.h>
-
 #include <algorithm>
+#include <format>
 #include <utility>
 
 namespace taskwire::tools {
@@ -85,7 +84,7 @@ void input_reader::warn_about_lines(bool is_last) {
         if (const std::string_view warning = has_warned_ ? "" : line_warning(each.body);
             !warning.empty()) {
             has_warned_ = true;
-            batch_.warnings.push_back(fmt::format("line {} {}", each.line, warning));
+            batch_.warnings.push_back(std::format("line {} {}", each.line, warning));
         }
     }
     if (is_last)

@@ -4,11 +4,11 @@
 #include <common/encoding/json_text.hpp>
 #include <common/encoding/text.hpp>
 
-#include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
 #include <algorithm>
 #include <cstdint>
+#include <format>
 #include <iterator>
 #include <utility>
 
@@ -111,7 +111,7 @@ class object_splitter {
                 ++mark_;
         } else if (!headers_.empty()) {
             if (name.size() > short_string_size_max)
-                return refuse(fmt::format("a header's name must not be longer than {} bytes",
+                return refuse(std::format("a header's name must not be longer than {} bytes",
                                           short_string_size_max));
             headers_.back().name = name;
         }
@@ -145,7 +145,7 @@ class object_splitter {
 
     bool enter(bool is_object) {
         if (headers_.size() == table_depth_max_default)
-            return refuse(fmt::format("headers must not nest deeper than {}", headers_.size()));
+            return refuse(std::format("headers must not nest deeper than {}", headers_.size()));
         if (!headers_.empty() ||
             (frame_max_ && depth_ == 1 && out_.members.back().name == "headers"))
             headers_.push_back({is_object});
@@ -193,7 +193,7 @@ class object_splitter {
         if (bytes.size() <= header_growth_max * frame_max_.value_or(0))
             return true;
         fault_ = {.at = out_.members.back().at,
-                  .text = fmt::format(R"("headers": must fit into one frame of {} bytes; put )"
+                  .text = std::format(R"("headers": must fit into one frame of {} bytes; put )"
                                       R"(large data into "body")",
                                       frame_max_.value_or(0)),
                   .is_too_large = true};

@@ -3,11 +3,11 @@
 #include <common/encoding/json_text.hpp>
 #include <common/encoding/text.hpp>
 
-#include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
 #include <algorithm>
 #include <charconv>
+#include <format>
 #include <span>
 
 namespace taskwire::tools {
@@ -45,7 +45,7 @@ std::optional<json_step> take_step(std::string_view& rest) {
 std::string spell_path(std::span<const json_step> path) {
     std::string text;
     for (const json_step& each : path)
-        text += each.index ? fmt::format("[{}]", *each.index) : "." + each.name;
+        text += each.index ? std::format("[{}]", *each.index) : "." + each.name;
     return text;
 }
 
@@ -60,7 +60,7 @@ std::string parse_json_path(const std::string& text, json_path& out) {
     do {
         std::optional<json_step> step = take_step(rest);
         if (!step || !is_utf8(step->name))
-            return fmt::format(
+            return std::format(
                 "'{}' is not a path such as .data.items or .pages[0].rows, with indexes up to {}",
                 text, path_index_max);
         out.push_back(*std::move(step));
@@ -87,7 +87,7 @@ json_wrapper wrapper_for(const json_path& path) {
 bool json_path_finder::take(char next, std::uint64_t line, std::optional<input_fault>& fault) {
     if (is_in_string_) {
         if (next == '\n' || next == '\r')
-            fault = {fmt::format("line {}: a string is not closed", line),
+            fault = {std::format("line {}: a string is not closed", line),
                      "check whether the input is complete"};
         if (string_.size() < path_name_size_max)
             string_ += next;
@@ -127,7 +127,7 @@ bool json_path_finder::start_selected_value(char next, std::optional<input_fault
     is_found_ = matched_ == path_.size();
     const bool needs_array = is_found_ || path_[matched_].index;
     if (next != (needs_array ? '[' : '{')) {
-        fault = {fmt::format("line {}: {} is not an {}", document_line_,
+        fault = {std::format("line {}: {} is not an {}", document_line_,
                              matched_ == 0 ? "the document"
                                            : spell_path(std::span(path_).first(matched_)),
                              needs_array ? "array" : "object"),
@@ -155,7 +155,7 @@ void json_path_finder::take_name() {
 }
 
 input_fault json_path_finder::describe_missing() const {
-    return {fmt::format("line {}: the document has no {}", document_line_,
+    return {std::format("line {}: the document has no {}", document_line_,
                         spell_path(std::span(path_).first(matched_))),
             other_names_.empty() ? "check --records-at"
                                  : "check --records-at; the keys there include " + other_names_};

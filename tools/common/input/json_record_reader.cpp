@@ -4,10 +4,10 @@
 #include <common/encoding/text.hpp>
 #include <common/input/csv_layout.hpp>
 
-#include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
 #include <algorithm>
+#include <format>
 #include <tuple>
 #include <utility>
 
@@ -32,7 +32,7 @@ std::string check_json(std::string_view source) {
     if (nlohmann::json::accept(source))
         return {};
     if (!is_utf8(source))
-        return fmt::format("the record is not UTF-8; {}", encoding_remedy);
+        return std::format("the record is not UTF-8; {}", encoding_remedy);
     try {
         const auto keeps_nothing = [](auto&&...) { return false; };
         std::ignore = nlohmann::json::parse(source, keeps_nothing);
@@ -63,12 +63,12 @@ bool looks_like_json_lines(std::string_view text) {
 }
 
 input_fault describe_open_array(std::uint64_t line) {
-    return {fmt::format("line {}: the array that starts here is not closed", line),
+    return {std::format("line {}: the array that starts here is not closed", line),
             "check whether the input is complete"};
 }
 
 input_fault describe_nulls(std::uint64_t line) {
-    return {fmt::format("line {}: the input has null instead of records", line),
+    return {std::format("line {}: the input has null instead of records", line),
             "check the command that wrote it, or select the records with --records-at; to publish "
             "null, give --lines"};
 }
@@ -121,7 +121,7 @@ void json_record_reader::take_between_records(char next, record_batch& out) {
     } else if (next == '[' && array_line_ == 0) {
         array_line_ = line_;
         if (++array_count_ == 2) {
-            out.warnings.push_back(fmt::format(
+            out.warnings.push_back(std::format(
                 "line {} starts another array; each element of each array is a task", line_));
         }
     } else if (next == ']' && array_line_ != 0) {
@@ -183,7 +183,7 @@ void json_record_reader::end_record(record_batch& out, bool is_cut_short) {
     if (is_unclosed && !is_too_large() && looks_like_json_lines(source_))
         return split_lines(out);
     if (is_unclosed)
-        out.warnings.push_back(fmt::format(
+        out.warnings.push_back(std::format(
             "lines {} to {} are read as one record, which is not closed", first_line_, last_line_));
     if (is_too_large())
         return add_piece(true, out);
@@ -307,7 +307,7 @@ void json_record_reader::finish(record_batch& out) {
     if (array_line_ != 0) {
         out.fault = describe_open_array(array_line_);
     } else if (finder_.is_in_document()) {
-        out.fault = {fmt::format("line {}: the document that starts here is not closed",
+        out.fault = {std::format("line {}: the document that starts here is not closed",
                                  finder_.document_line()),
                      "check whether the input is complete"};
     } else if (!null_lines_.empty()) {

@@ -10,10 +10,9 @@
 #include <common/task_format/task_line.hpp>
 #include <common/units/duration.hpp>
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <charconv>
+#include <format>
 #include <limits>
 #include <utility>
 
@@ -69,7 +68,7 @@ std::string describe_unknown(std::string_view name) {
             names.emplace_back(each.name);
     const std::string meant = nearest_name(name.substr(0, shown_name_size_max), names);
     return meant.empty() ? R"(no such field; a task's data belong into "body")"
-                         : fmt::format(R"(no such field; did you mean "{}"?)", meant);
+                         : std::format(R"(no such field; did you mean "{}"?)", meant);
 }
 
 /// Has `text` hold a number, too. Data frames write 3.0 for 3 in a column that has gaps.
@@ -80,7 +79,7 @@ std::string make_short_text(json_member& member) {
     else if (!member.is_string())
         return "must be a string or a number";
     if (member.text.size() > short_string_size_max)
-        return fmt::format("must not be longer than {} bytes", short_string_size_max);
+        return std::format("must not be longer than {} bytes", short_string_size_max);
     return {};
 }
 
@@ -89,7 +88,7 @@ std::string read_whole(std::string_view text, Number& out,
                        Number max = std::numeric_limits<Number>::max()) {
     const auto [stop, fault] = std::from_chars(text.begin(), text.end(), out);
     if (fault != std::errc{} || stop != text.end() || out > max)
-        return fmt::format("must be a whole number from 0 to {}", max);
+        return std::format("must be a whole number from 0 to {}", max);
     return {};
 }
 
@@ -118,14 +117,14 @@ std::optional<line_fault> json_task_reader::read_line(std::string_view line) {
         return fault;
     if (const json_member* const delivery = object_.find("delivery"))
         if (const std::string fault = restore_originals(*delivery); !fault.empty())
-            return line_fault{delivery->at, fmt::format(R"("delivery": {})", fault)};
+            return line_fault{delivery->at, std::format(R"("delivery": {})", fault)};
     for (json_member& each : object_.members) {
         const bool is_first = object_.find(each.name) == &each;
         if (const std::string fault = is_first ? read_member(each) : "is given twice";
             !fault.empty())
             return line_fault{
                 each.at,
-                fmt::format(R"("{}": {})", each.name.substr(0, shown_name_size_max), fault)};
+                std::format(R"("{}": {})", each.name.substr(0, shown_name_size_max), fault)};
     }
     return check_whole();
 }
@@ -140,7 +139,7 @@ std::string json_task_reader::restore_originals(const json_member& delivery) {
         const auto name = original.name.substr(0, original.name.size() - original_suffix.size());
         if (json_member* const member = object_.find(name))
             if (const std::string fault = restore_original(*member, original); !fault.empty())
-                return fmt::format(R"("{}" {})", original.name.substr(0, shown_name_size_max),
+                return std::format(R"("{}" {})", original.name.substr(0, shown_name_size_max),
                                    fault);
     }
     return {};
@@ -151,7 +150,7 @@ std::string json_task_reader::restore_original(json_member& member, const json_m
     if (!original.is_string() || !decode_base64(std::string(original.text), bytes))
         return "must be a string in base64";
     if (bytes.size() > frame_max_)
-        return fmt::format("must fit into one frame of {} bytes", frame_max_);
+        return std::format("must fit into one frame of {} bytes", frame_max_);
     if (member.name != "headers") {
         if (member.is_string() && member.text == printed_text(bytes))
             member.text = object_.keep(bytes);

@@ -2,9 +2,8 @@
 
 #include <common/encoding/text.hpp>
 
-#include <fmt/format.h>
-
 #include <algorithm>
+#include <format>
 #include <utility>
 
 namespace taskwire::tools {
@@ -131,7 +130,7 @@ std::optional<input_fault> record_splitter::check_text() const {
     if (options_.cut != framing::lines || line_ > 0)
         return std::nullopt;
     const auto remedy = [](std::string_view converter) {
-        return fmt::format(R"({} < FILE | taskwire producer …; for binary data use -w or -d '\n')",
+        return std::format(R"({} < FILE | taskwire producer …; for binary data use -w or -d '\n')",
                            converter);
     };
     if (has_utf16_mark(buffer_))

@@ -3,7 +3,7 @@
 #include <common/units/duration.hpp>
 #include <common/units/time_point.hpp>
 
-#include <fmt/format.h>
+#include <format>
 
 namespace taskwire::tools {
 
@@ -24,19 +24,19 @@ std::string parse_begin(const std::string& text, std::chrono::system_clock::time
     const auto now =
         std::chrono::floor<std::chrono::milliseconds>(std::chrono::system_clock::now());
     if (found > now + 10 * duration_max)
-        return fmt::format("'{}' is more than a hundred years away", text);
+        return std::format("'{}' is more than a hundred years away", text);
     out = found;
     return {};
 }
 
 std::string fault_of_delay(const task_defaults& defaults, std::string_view name) {
     if (defaults.exchange)
-        return fmt::format("{} needs a QUEUE, so it cannot be combined with --exchange", name);
+        return std::format("{} needs a QUEUE, so it cannot be combined with --exchange", name);
     if (defaults.properties.ttl)
-        return fmt::format("{} and --ttl cannot be combined, because a delayed task loses its ttl",
+        return std::format("{} and --ttl cannot be combined, because a delayed task loses its ttl",
                            name);
     if (!defaults.properties.cc.empty() || !defaults.properties.bcc.empty())
-        return fmt::format("{} delays the task for QUEUE only; the queues of --cc and --bcc would "
+        return std::format("{} delays the task for QUEUE only; the queues of --cc and --bcc would "
                            "get it immediately",
                            name);
     return {};

@@ -3,12 +3,12 @@
 #include <common/io/descriptor.hpp>
 
 #include <asio/post.hpp>
-#include <fmt/format.h>
 
 #include <algorithm>
 #include <cerrno>
 #include <climits>
 #include <fcntl.h>
+#include <format>
 #include <poll.h>
 #include <sys/ioctl.h>
 #include <unistd.h>
@@ -21,7 +21,7 @@ constexpr std::size_t flush_size = std::size_t{64} * 1024;
 
 /// Opens the file again: O_NONBLOCK on the inherited description would affect its other users.
 unique_fd open_anew(int descriptor) {
-    const std::string path = fmt::format("/proc/self/fd/{}", descriptor);
+    const std::string path = std::format("/proc/self/fd/{}", descriptor);
     return unique_fd(::open(path.c_str(), O_WRONLY | O_NONBLOCK | O_NOCTTY | O_CLOEXEC));
 }
 

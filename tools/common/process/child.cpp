@@ -3,12 +3,12 @@
 #include <common/process/launch.hpp>
 
 #include <asio/post.hpp>
-#include <fmt/format.h>
 
 #include <sys/wait.h>
 
 #include <algorithm>
 #include <csignal>
+#include <format>
 #include <system_error>
 #include <utility>
 
@@ -19,7 +19,7 @@ std::string explain_exec(const child_result& result) {
     if (const std::string_view interpreter = result.interpreter; !interpreter.empty()) {
         // Files from Windows end their lines with \r, which no terminal shows.
         text =
-            fmt::format("its interpreter '{}{}': ", interpreter.substr(0, interpreter.find('\r')),
+            std::format("its interpreter '{}{}': ", interpreter.substr(0, interpreter.find('\r')),
                         interpreter.ends_with('\r') ? "\\r" : "");
     }
     return text + std::generic_category().message(result.error);

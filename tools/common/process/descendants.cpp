@@ -3,14 +3,13 @@
 #include <common/process/session.hpp>
 #include <common/process/temporary_folder.hpp>
 
-#include <fmt/format.h>
-
 #include <sys/prctl.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <csignal>
+#include <format>
 #include <random>
 #include <utility>
 
@@ -19,7 +18,7 @@ namespace taskwire::tools {
 namespace {
 
 std::string choose_file_prefix() {
-    return fmt::format("{}/taskwire-{:08x}-", temporary_folder(), std::random_device{}());
+    return std::format("{}/taskwire-{:08x}-", temporary_folder(), std::random_device{}());
 }
 
 } // namespace

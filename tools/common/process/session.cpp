@@ -2,14 +2,13 @@
 
 #include <common/io/descriptor.hpp>
 
-#include <fmt/format.h>
-
 #include <dirent.h>
 #include <unistd.h>
 
 #include <cerrno>
 #include <charconv>
 #include <csignal>
+#include <format>
 #include <iterator>
 #include <memory>
 #include <set>
@@ -24,7 +23,7 @@ namespace {
 bool is_running(pid_t process) {
     constexpr std::size_t size_max = 4096;
     std::string status;
-    if (read_file(fmt::format("/proc/{}/stat", process), size_max, status))
+    if (read_file(std::format("/proc/{}/stat", process), size_max, status))
         return false; // it has ended meanwhile
     // "42 (its name) S …"; the name may contain anything.
     const std::string_view state = std::string_view(status).substr(status.rfind(')') + 1);
@@ -49,7 +48,7 @@ std::vector<pid_t> members_of(pid_t session) {
 std::optional<std::vector<pid_t>> children_of(pid_t thread) {
     constexpr std::size_t size_max = std::size_t{1} << 20U;
     std::string text;
-    if (read_file(fmt::format("/proc/{0}/task/{0}/children", thread), size_max, text))
+    if (read_file(std::format("/proc/{0}/task/{0}/children", thread), size_max, text))
         return std::nullopt;
     std::istringstream numbers(text);
     return std::vector<pid_t>(std::istream_iterator<pid_t>(numbers), {});

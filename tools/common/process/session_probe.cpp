@@ -3,8 +3,6 @@
 #include <common/io/descriptor.hpp>
 #include <common/process/session.hpp>
 
-#include <fmt/format.h>
-
 #include <linux/futex.h>
 #include <sys/syscall.h>
 #include <unistd.h>
@@ -13,6 +11,7 @@
 #include <csignal>
 #include <cstdlib>
 #include <filesystem>
+#include <format>
 #include <map>
 #include <sstream>
 
@@ -36,7 +35,7 @@ std::string file_behind(const std::string& descriptor_path) {
 /// Returns the number in the line `NAME: NUMBER` of `text`, or 0 if there is no such line. The
 /// first line of `text` is not searched.
 std::uint64_t proc_field(const std::string& text, std::string_view name, int base = 10) {
-    const std::string label = fmt::format("\n{}:", name);
+    const std::string label = std::format("\n{}:", name);
     const std::size_t offset = text.find(label);
     return offset == std::string::npos ? 0
                                        : std::strtoull(&text[offset + label.size()], nullptr, base);
@@ -56,7 +55,7 @@ bool may_poll(long call, const std::string& first_descriptor_info, const std::st
     const std::uint64_t inode = std::strtoull(&pipe[pipe.find('[') + 1], nullptr, 10);
     return is_poll ||
            (is_epoll &&
-            read_proc_file(first_descriptor_info).contains(fmt::format(" ino:{:x} ", inode)));
+            read_proc_file(first_descriptor_info).contains(std::format(" ino:{:x} ", inode)));
 }
 
 /// Source: proc(5), /proc/pid/syscall: "running", or the number and the arguments of the call.
@@ -67,10 +66,10 @@ thread_state state_of(const std::string& thread_path, const std::string& pipe) {
     if (!(fields >> call >> std::hex >> arguments[0] >> arguments[1] >> arguments[2] >>
           arguments[3]))
         return fields.view().empty() ? thread_state::may_poll_pipe : thread_state::active;
-    if (may_poll(call, fmt::format("{}/fdinfo/{}", thread_path, arguments[0]), pipe))
+    if (may_poll(call, std::format("{}/fdinfo/{}", thread_path, arguments[0]), pipe))
         return thread_state::may_poll_pipe;
     if (call == SYS_read || call == SYS_readv || call == SYS_splice) {
-        const std::string file = file_behind(fmt::format("{}/fd/{}", thread_path, arguments[0]));
+        const std::string file = file_behind(std::format("{}/fd/{}", thread_path, arguments[0]));
         if (file == pipe)
             return thread_state::reads_pipe;
         return file.starts_with("pipe:") ? thread_state::blocked : thread_state::active;
@@ -100,7 +99,7 @@ tree_snapshot snapshot_of(pid_t root, const std::string& pipe) {
         pending.pop_back();
         std::error_code hidden;
         for (std::filesystem::directory_iterator
-                 each(fmt::format("/proc/{}/task", process), hidden),
+                 each(std::format("/proc/{}/task", process), hidden),
              end;
              each != end; each.increment(hidden)) {
             const pid_t thread = std::stoi(each->path().filename().string());
@@ -121,7 +120,7 @@ tree_snapshot snapshot_of(pid_t root, const std::string& pipe) {
 }
 
 std::uint64_t own_resident_size_of(pid_t process) {
-    std::istringstream fields(read_proc_file(fmt::format("/proc/{}/statm", process)));
+    std::istringstream fields(read_proc_file(std::format("/proc/{}/statm", process)));
     std::uint64_t mapped = 0;
     std::uint64_t resident = 0;
     fields >> mapped >> resident;
@@ -131,13 +130,13 @@ std::uint64_t own_resident_size_of(pid_t process) {
 /// Returns the proportional set size (PSS) in bytes, or 0 if it is unknown. PSS divides each shared
 /// page equally among the processes that share it.
 std::uint64_t proportional_size_of(pid_t process) {
-    return proc_field(read_proc_file(fmt::format("/proc/{}/smaps_rollup", process)), "Pss") << 10U;
+    return proc_field(read_proc_file(std::format("/proc/{}/smaps_rollup", process)), "Pss") << 10U;
 }
 
 } // namespace
 
 std::optional<pipe_reader> find_pipe_reader(pid_t session, int pipe) {
-    const std::string pipe_name = file_behind(fmt::format("/proc/self/fd/{}", pipe));
+    const std::string pipe_name = file_behind(std::format("/proc/self/fd/{}", pipe));
     if (pipe_name.empty())
         return std::nullopt;
     const tree_snapshot seen = snapshot_of(session, pipe_name);
@@ -146,12 +145,12 @@ std::optional<pipe_reader> find_pipe_reader(pid_t session, int pipe) {
     // One snapshot is not enough: threads that take turns can each be seen waiting. Two equal
     // snapshots prove that no thread has run in between.
     const bool is_deadlocked = !seen.is_active && seen == snapshot_of(session, pipe_name);
-    const std::string name = read_proc_file(fmt::format("/proc/{}/comm", seen.reader));
+    const std::string name = read_proc_file(std::format("/proc/{}/comm", seen.reader));
     return pipe_reader{name.substr(0, name.find('\n')), seen.reader == session, is_deadlocked};
 }
 
 bool may_await_pipe(pid_t session, int pipe) {
-    const std::string pipe_name = file_behind(fmt::format("/proc/self/fd/{}", pipe));
+    const std::string pipe_name = file_behind(std::format("/proc/self/fd/{}", pipe));
     if (pipe_name.empty() || !children_of(session))
         return true;
     const tree_snapshot seen = snapshot_of(session, pipe_name);

@@ -2,10 +2,9 @@
 
 #include <common/task_format/format.hpp>
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <charconv>
+#include <format>
 #include <utility>
 
 namespace taskwire::tools {
@@ -228,7 +227,7 @@ failure_record failure_of(const delivery& task) {
         result.failed_at_s = timestamp_in(headers, first_failed_at_header);
     const auto death = result.error.empty() ? last_death(headers) : std::nullopt;
     if (death) {
-        result.error = fmt::format("the broker gave it up in '{}': {}", text_in(*death, "queue"),
+        result.error = std::format("the broker gave it up in '{}': {}", text_in(*death, "queue"),
                                    text_in(*death, "reason"));
         result.failed_at_s = timestamp_in(*death, "time");
     }

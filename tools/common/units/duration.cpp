@@ -1,9 +1,8 @@
 #include <common/units/duration.hpp>
 
-#include <fmt/format.h>
-
 #include <charconv>
 #include <cstdint>
+#include <format>
 #include <limits>
 #include <utility>
 
@@ -43,14 +42,14 @@ std::string parse_duration(std::string_view text, std::chrono::milliseconds& out
         rest.remove_prefix(unit.size());
         const std::int64_t unit_ms = is_alone ? second_ms : size_of_unit(unit);
         if (status == std::errc::invalid_argument || unit_ms == 0 || unit_ms >= smallest_ms) {
-            return fmt::format("'{}' is not a duration; write 250ms, 10s, 5m, 1h, 2d, 1h30m, or a "
+            return std::format("'{}' is not a duration; write 250ms, 10s, 5m, 1h, 2d, 1h30m, or a "
                                "number of seconds",
                                text);
         }
         smallest_ms = unit_ms;
         const auto count_max = static_cast<std::uint64_t>((duration_max - total).count() / unit_ms);
         if (status != std::errc{} || count > count_max)
-            return fmt::format("'{}' is longer than ten years", text);
+            return std::format("'{}' is longer than ten years", text);
         total += std::chrono::milliseconds(static_cast<std::int64_t>(count) * unit_ms);
     } while (!rest.empty());
     out = total;
@@ -71,18 +70,18 @@ std::string parse_positive_duration(std::string_view text, std::chrono::millisec
 std::string format_duration(std::chrono::milliseconds duration) {
     const std::int64_t ms = duration.count();
     if (ms < second_ms)
-        return fmt::format("{}ms", ms);
+        return std::format("{}ms", ms);
     if (ms < 9'950)
-        return fmt::format("{:.1f}s", static_cast<double>(ms) / 1000.0);
+        return std::format("{:.1f}s", static_cast<double>(ms) / 1000.0);
     const std::int64_t s = (ms + 500) / 1000;
     if (s < 60)
-        return fmt::format("{}s", s);
+        return std::format("{}s", s);
     if (s < 3600)
-        return fmt::format("{}m{:02}s", s / 60, s % 60);
+        return std::format("{}m{:02}s", s / 60, s % 60);
     const std::int64_t m = s / 60;
     if (m < 1440)
-        return fmt::format("{}h{:02}m", m / 60, m % 60);
-    return fmt::format("{}d{:02}h", m / 1440, m / 60 % 24);
+        return std::format("{}h{:02}m", m / 60, m % 60);
+    return std::format("{}d{:02}h", m / 1440, m / 60 % 24);
 }
 
 std::string spell_duration(std::chrono::milliseconds duration) {
@@ -97,7 +96,7 @@ std::string spell_duration(std::chrono::milliseconds duration) {
             factor_ms = unit_ms;
         }
     }
-    return fmt::format("{}{}", ms / factor_ms, name);
+    return std::format("{}{}", ms / factor_ms, name);
 }
 
 } // namespace taskwire::tools

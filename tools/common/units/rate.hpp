@@ -3,10 +3,9 @@
 #include <common/units/duration.hpp>
 #include <common/units/number.hpp>
 
-#include <fmt/format.h>
-
 #include <chrono>
 #include <cstdint>
+#include <format>
 #include <string>
 
 namespace taskwire::tools {
@@ -41,8 +40,8 @@ inline std::string read_rate(const std::string& text, typed_rate& out) {
         time.insert(time.begin(), '1');
     if (!parse_number(text.substr(0, slash), {1, 1'000'000'000}, out.count).empty() ||
         !parse_positive_duration(time, out.span).empty())
-        return fmt::format("'{}' is not a rate such as 10/s, 30/m or 1/5s", text);
-    return out.interval() > std::chrono::days{1} ? fmt::format("'{}' is less than 1/d", text) : "";
+        return std::format("'{}' is not a rate such as 10/s, 30/m or 1/5s", text);
+    return out.interval() > std::chrono::days{1} ? std::format("'{}' is less than 1/d", text) : "";
 }
 
 } // namespace taskwire::tools

@@ -1,8 +1,7 @@
 #include <common/units/size.hpp>
 
-#include <fmt/format.h>
-
 #include <charconv>
+#include <format>
 #include <limits>
 
 namespace taskwire::tools {
@@ -27,16 +26,16 @@ std::string parse_size(std::string_view text, std::uint64_t& out) {
     const auto [after, status] = std::from_chars(text.data(), text.data() + text.size(), count);
     const int shift = suffix_shift(text.substr(static_cast<std::size_t>(after - text.data())));
     if (status == std::errc::invalid_argument || shift < 0)
-        return fmt::format("'{}' is not a size; write 4096, 64K, 16M or 2G", text);
+        return std::format("'{}' is not a size; write 4096, 64K, 16M or 2G", text);
     if (status != std::errc{} || count > std::numeric_limits<std::uint64_t>::max() >> shift)
-        return fmt::format("'{}' is too large", text);
+        return std::format("'{}' is too large", text);
     out = count << shift;
     return {};
 }
 
 std::string format_size(std::uint64_t size) {
     if (size < 1024)
-        return fmt::format("{} byte{}", size, size == 1 ? "" : "s");
+        return std::format("{} byte{}", size, size == 1 ? "" : "s");
     constexpr std::string_view names[] = {"KiB", "MiB", "GiB", "TiB", "PiB", "EiB"};
     double value = static_cast<double>(size) / 1024.0;
     std::size_t i = 0;
@@ -44,9 +43,9 @@ std::string format_size(std::uint64_t size) {
         value /= 1024.0;
         ++i;
     }
-    const std::string digits = fmt::format("{:.1f}", value);
+    const std::string digits = std::format("{:.1f}", value);
     const std::string_view shown = digits;
-    return fmt::format("{} {}", shown.ends_with(".0") ? shown.substr(0, shown.size() - 2) : shown,
+    return std::format("{} {}", shown.ends_with(".0") ? shown.substr(0, shown.size() - 2) : shown,
                        names[i]);
 }
 
@@ -54,7 +53,7 @@ std::string spell_size(std::uint64_t size) {
     for (const std::string_view suffix : {"G", "M", "K"})
         if (const std::uint64_t unit = std::uint64_t{1} << suffix_shift(suffix);
             size >= unit && size % unit == 0)
-            return fmt::format("{}{}", size / unit, suffix);
+            return std::format("{}{}", size / unit, suffix);
     return std::to_string(size);
 }
 

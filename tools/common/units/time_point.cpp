@@ -2,12 +2,12 @@
 
 #include <common/units/time_zone.hpp>
 
-#include <fmt/format.h>
-
 #include <algorithm>
+#include <array>
 #include <charconv>
 #include <cstddef>
 #include <ctime>
+#include <format>
 
 namespace taskwire::tools {
 
@@ -70,6 +70,11 @@ bool read_offset(scanner& from, std::chrono::minutes& out) {
     return true;
 }
 
+std::string format_calendar_time(const std::tm& fields, const char* pattern) {
+    std::array<char, 64> text{};
+    return {text.data(), std::strftime(text.data(), text.size(), pattern, &fields)};
+}
+
 } // namespace
 
 std::string parse_time_point(std::string_view text, wall_time& out) {
@@ -97,15 +102,27 @@ std::string parse_time_point(std::string_view text, wall_time& out) {
     const std::time_t seconds = is_local ? std::mktime(&parts) : ::timegm(&parts);
     // The 31st of a shorter month becomes another day.
     if (!from.is_good() || !from.is_at_end() || parts.tm_mday != day)
-        return fmt::format("'{}' is not a time such as 2026-12-24T18:00Z", text);
+        return std::format("'{}' is not a time such as 2026-12-24T18:00Z", text);
     if (const std::string zone = is_local ? missing_time_zone() : ""; !zone.empty())
-        return fmt::format(
+        return std::format(
             "'{}' is a local time, but the time zone '{}' was not found; add an "
             "offset such as Z or +01:00, correct $TZ, or install tzdata (for a name such as "
             "US/Eastern, tzdata-legacy)",
             text, zone);
     out = wall_time{std::chrono::seconds{seconds}} + fraction - offset;
     return {};
+}
+
+std::string format_utc_time(std::time_t time_s, const char* pattern) {
+    std::tm fields{};
+    return ::gmtime_r(&time_s, &fields) ? format_calendar_time(fields, pattern)
+                                        : std::to_string(time_s);
+}
+
+std::string format_local_time(std::time_t time_s, const char* pattern) {
+    std::tm fields{};
+    return ::localtime_r(&time_s, &fields) ? format_calendar_time(fields, pattern)
+                                           : std::to_string(time_s);
 }
 
 } // namespace taskwire::tools

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <chrono>
+#include <ctime>
 #include <string>
 #include <string_view>
 
@@ -14,5 +15,13 @@ using wall_time = std::chrono::sys_time<std::chrono::milliseconds>;
 /// zone must be installed.
 /// *Errors*: returns what is wrong, "" if nothing is; `out` is then assigned.
 std::string parse_time_point(std::string_view text, wall_time& out);
+
+/// Formats a time by a pattern of strftime(3). A time beyond the C library's calendar, such as a
+/// foreign timestamp in nanoseconds, is given as its number.
+/// *Units*: seconds since 1970.
+std::string format_utc_time(std::time_t time_s, const char* pattern = "%FT%TZ");
+
+/// Likewise, in the local time zone.
+std::string format_local_time(std::time_t time_s, const char* pattern);
 
 } // namespace taskwire::tools

@@ -1,10 +1,10 @@
 #include "manual.hpp"
 
 #include <common/cli/shell_word.hpp>
-
-#include <fmt/format.h>
+#include <common/encoding/text.hpp>
 
 #include <algorithm>
+#include <format>
 
 namespace taskwire::tools::manual {
 
@@ -15,7 +15,7 @@ bool takes_file(const option& row) {
 }
 
 std::string spaced(const std::vector<std::string>& words) {
-    return fmt::format("{}", fmt::join(words, " "));
+    return joined(words, " ");
 }
 
 bool is_subcommand(const program& tool, const command_table& table) {
@@ -41,8 +41,8 @@ std::string hint(const option& row) {
 std::string arms(const program& tool, std::string (*body)(const program&, const command_table&)) {
     std::string result;
     for (const command_table& each : tool.subcommands)
-        result += fmt::format("    {})\n{}        ;;\n", each.name, body(tool, each));
-    return result + fmt::format("    *)\n{}        ;;\n", body(tool, tool.own));
+        result += std::format("    {})\n{}        ;;\n", each.name, body(tool, each));
+    return result + std::format("    *)\n{}        ;;\n", body(tool, tool.own));
 }
 
 std::string bash_arm(const program& tool, const command_table& table) {
@@ -51,13 +51,13 @@ std::string bash_arm(const program& tool, const command_table& table) {
     for (const option* each : table.options()) {
         names.push_back(each->long_name());
         if (!each->is_flag())
-            values += fmt::format("        {}) {} ;;\n", replaced(each->names, ",", " | "),
+            values += std::format("        {}) {} ;;\n", replaced(each->names, ",", " | "),
                                   takes_file(*each) ? "compopt -o default"
                                                     : "words='" + spaced(each->value.words) + "'");
     }
     const char* const command_files =
         "            ((COMP_CWORD == 2)) || [[ $2 == -* ]] || { words= && compopt -o default; }\n";
-    return fmt::format("        case $before in\n{}        *)\n"
+    return std::format("        case $before in\n{}        *)\n"
                        "            words='{}'\n"
                        "            [[ $2 != -* ]] || words='{}'\n"
                        "{}            ;;\n        esac\n",
@@ -80,7 +80,7 @@ std::string zsh_arm(const program& tool, const command_table& table) {
         if (!each->short_name().empty())
             specs.push_back("*" + each->short_name() + (is_flag ? "" : "+") + rest);
     }
-    specs.push_back(fmt::format("{}:operand:({})", table.ends_with_command ? "1" : "*",
+    specs.push_back(std::format("{}:operand:({})", table.ends_with_command ? "1" : "*",
                                 operand_words(tool, table)));
     if (table.ends_with_command)
         specs.emplace_back("*:command:_files");
@@ -95,15 +95,15 @@ std::string fish_lines(const program& tool, const command_table& table) {
     const std::string words = operand_words(tool, table);
     std::string head = "complete -c taskwire";
     if (is_subcommand(tool, table))
-        head += fmt::format(" -n '__fish_seen_subcommand_from {}'", table.name);
+        head += std::format(" -n '__fish_seen_subcommand_from {}'", table.name);
     else
-        head += fmt::format(" -n 'not __fish_seen_subcommand_from {}'", words);
-    std::string result = table.ends_with_command ? "" : fmt::format("{} -f -a '{}'\n", head, words);
+        head += std::format(" -n 'not __fish_seen_subcommand_from {}'", words);
+    std::string result = table.ends_with_command ? "" : std::format("{} -f -a '{}'\n", head, words);
     for (const option* each : table.options()) {
         const std::string letter = each->short_name();
         const std::string value =
             takes_file(*each) ? " -r -F" : " -x -a '" + spaced(each->value.words) + "'";
-        result += fmt::format(
+        result += std::format(
             "{}{} -l {}{} -d {}\n", head, letter.empty() ? "" : " -s " + letter.substr(1),
             each->long_name().substr(2), each->is_flag() ? "" : value, shell_word(hint(*each)));
     }
@@ -113,7 +113,7 @@ std::string fish_lines(const program& tool, const command_table& table) {
 } // namespace
 
 std::string bash_completion(const program& tool) {
-    return fmt::format(R"(# {}
+    return std::format(R"(# {}
 _taskwire() {{
     local before=$3 first='' words=''
     [[ $before != = ]] || before=${{COMP_WORDS[COMP_CWORD - 2]}}
@@ -128,12 +128,12 @@ complete -F _taskwire taskwire
 }
 
 std::string zsh_completion(const program& tool) {
-    return fmt::format("#compdef taskwire\n# {}\ncase ${{words[1,CURRENT-1][2]}} in\n{}esac\n",
+    return std::format("#compdef taskwire\n# {}\ncase ${{words[1,CURRENT-1][2]}} in\n{}esac\n",
                        origin, arms(tool, zsh_arm));
 }
 
 std::string fish_completion(const program& tool) {
-    std::string result = fmt::format("# {}\n{}", origin, fish_lines(tool, tool.own));
+    std::string result = std::format("# {}\n{}", origin, fish_lines(tool, tool.own));
     for (const command_table& each : tool.subcommands)
         result += fish_lines(tool, each);
     return result;

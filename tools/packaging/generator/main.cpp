@@ -6,9 +6,8 @@
 #include <main/overview.hpp>
 #include <main/subcommands.hpp>
 
-#include <fmt/format.h>
-
 #include <filesystem>
+#include <format>
 #include <fstream>
 #include <map>
 #include <stdexcept>
@@ -27,7 +26,7 @@ std::vector<std::string> default_rows(const command_table& table) {
     std::vector<std::string> rows;
     for (const option* each : table.options())
         if (!each->value.usual.empty())
-            rows.push_back(fmt::format("| `{}` | `{}` | `{}` |\n", each->long_name(),
+            rows.push_back(std::format("| `{}` | `{}` | `{}` |\n", each->long_name(),
                                        each->value.usual, environment_name(*each)));
     return rows;
 }
@@ -40,9 +39,9 @@ std::string defaults_page(const std::vector<command_table>& tables) {
             ++uses[row];
     const auto is_shared = [&](const std::string& row) { return uses[row] > tables.size() / 2; };
     const auto heading = [](const std::string& title) {
-        return fmt::format("\n## {}\n\n| option | default | variable |\n|---|---|---|\n", title);
+        return std::format("\n## {}\n\n| option | default | variable |\n|---|---|---|\n", title);
     };
-    std::string page = fmt::format("# Defaults\n\n{}\n\n", origin);
+    std::string page = std::format("# Defaults\n\n{}\n\n", origin);
     page += "Some defaults depend on other options, as `--help` explains. For example, the "
             "worker's `--prefetch` is 100 only with `--to-stdout`.\n";
     page += heading("Options of most subcommands");

@@ -2,9 +2,8 @@
 
 #include <common/cli/help.hpp>
 
-#include <fmt/format.h>
-
 #include <cctype>
+#include <format>
 #include <regex>
 #include <utility>
 
@@ -28,7 +27,7 @@ std::string prose(std::string_view text) {
 }
 
 std::string item(std::string_view term, std::string_view text) {
-    return fmt::format(".TP\n\\fB{}\\fR\n{}\n", roff(term), prose(text));
+    return std::format(".TP\n\\fB{}\\fR\n{}\n", roff(term), prose(text));
 }
 
 /// With what the user puts in, such as QUEUE, in italics.
@@ -36,7 +35,7 @@ std::string synopsis(const command_table& table) {
     static const std::regex name(R"(\b[A-Z]{2,})");
     std::string result = ".PD 0\n";
     for (const std::string_view each : table.help.usage)
-        result += fmt::format(".PP\n\\fB{}\\fR {}\n", table.command(),
+        result += std::format(".PP\n\\fB{}\\fR {}\n", table.command(),
                               std::regex_replace(roff(each), name, "\\fI$&\\fR"));
     return result + ".PD\n";
 }
@@ -62,7 +61,7 @@ std::string environment(const command_table& table) {
         return {};
     return item("AMQP_URL", "The URL of the broker, unless an option gives it.") +
            item("TASKWIRE_<OPTION>",
-                fmt::format("The value of an option that is not on the command line, such as {}. "
+                std::format("The value of an option that is not on the command line, such as {}. "
                             "It overrides the --config file, in which the section [{}] applies to "
                             "this command.",
                             environment_name(*example), table.section));
@@ -71,9 +70,9 @@ std::string environment(const command_table& table) {
 std::string options(const command_table& table) {
     std::string result;
     for (const option_group& group : table.groups) {
-        result += fmt::format(".SS {}\n", group.title);
+        result += std::format(".SS {}\n", group.title);
         for (const option& each : group.options)
-            result += fmt::format(
+            result += std::format(
                 ".TP\n\\fB{}\\fR{}\n{}\n", replaced(roff(each.names), ",", "\\fR, \\fB"),
                 each.is_flag() ? "" : " \\fI" + each.value.name + "\\fR", prose(each.long_help()));
     }
@@ -97,13 +96,13 @@ std::string man_page(const command_table& table, const std::vector<command_table
         if (table.name.empty())
             list += item(each.name, each.help.summary);
         if (each.name != table.name)
-            see_also += fmt::format(".BR {} (1),\n", roff(page_name(each)));
+            see_also += std::format(".BR {} (1),\n", roff(page_name(each)));
     }
     std::string page =
-        fmt::format(".\\\" {}\n.TH {} 1 \"\" taskwire \"taskwire manual\"\n.nh\n.ad l\n", origin,
+        std::format(".\\\" {}\n.TH {} 1 \"\" taskwire \"taskwire manual\"\n.nh\n.ad l\n", origin,
                     roff(in_capitals(name)));
     const std::pair<const char*, std::string> sections[] = {
-        {"NAME", roff(fmt::format("{} - {}\n", name, table.help.summary))},
+        {"NAME", roff(std::format("{} - {}\n", name, table.help.summary))},
         {"SYNOPSIS", synopsis(table)},
         {"DESCRIPTION", description(table)},
         {"SUBCOMMANDS", list},
@@ -114,7 +113,7 @@ std::string man_page(const command_table& table, const std::vector<command_table
         {"SEE ALSO", see_also + ".BR taskwire (7)\n"}};
     for (const auto& [title, text] : sections)
         if (!text.empty())
-            page += fmt::format(".SH {}\n{}", title, text);
+            page += std::format(".SH {}\n{}", title, text);
     return page;
 }
 

@@ -6,9 +6,8 @@
 #include <queues/stats/roll_call_locator.hpp>
 #include <queues/stats/status_text.hpp>
 
-#include <fmt/format.h>
-
 #include <algorithm>
+#include <format>
 #include <limits>
 #include <utility>
 
@@ -81,7 +80,7 @@ asio::awaitable<bool> move_target::read_limits(management::api& api, std::string
         is_proven = co_await api.prove_identity(control_, source);
     if (!is_proven)
         session_.log().warning(
-            fmt::format("checking '{}' without --api-url: the broker refused the "
+            std::format("checking '{}' without --api-url: the broker refused the "
                         "temporary queue that shows whether the API is its own",
                         queue_));
     const auto found = std::ranges::find(listed, queue_, &management::queue_info::name);
@@ -159,7 +158,7 @@ asio::awaitable<std::uint32_t> move_target::start_group() {
     }
     is_group_safe_ = rejects_when_full_ || limit_ || has_readers_;
     if (room() == 1 && !limit_ && ++single_count_ == slow_single_count)
-        session_.log().info(fmt::format("moving one task at a time, in case '{}' has a length "
+        session_.log().info(std::format("moving one task at a time, in case '{}' has a length "
                                         "limit; if it has none, --unchecked is faster",
                                         queue_));
     co_return room();
@@ -167,15 +166,15 @@ asio::awaitable<std::uint32_t> move_target::start_group() {
 
 advice move_target::explain_lack_of_room() const {
     if (!limit_origin_.empty())
-        return {fmt::format("{}, so '{}' could drop its oldest tasks; no task is lost",
+        return {std::format("{}, so '{}' could drop its oldest tasks; no task is lost",
                             limit_origin_, queue_),
                 "run the command again when it has room", exit_code::temporary};
     if (limit_)
-        return {fmt::format("'{}' has reached its length limit of {}, and would drop its oldest "
+        return {std::format("'{}' has reached its length limit of {}, and would drop its oldest "
                             "tasks; no task is lost",
                             queue_, *limit_),
                 "run the command again when it has room", exit_code::temporary};
-    return {fmt::format("cannot know whether '{}' drops tasks, because {}; no task is lost", queue_,
+    return {std::format("cannot know whether '{}' drops tasks, because {}; no task is lost", queue_,
                         may_count_ ? "its consumers would hide a length limit"
                                    : "the user may not count them"),
             "give --api-url, so that its policies can be read, or --unchecked if it has no length "
@@ -201,20 +200,20 @@ asio::awaitable<std::optional<advice>> move_target::check_group(std::uint32_t co
     if (has_readers_ && is_group_safe_)
         co_return std::nullopt;
     const std::string kept =
-        fmt::format("the source queue keeps the last {}, which may now be in both queues",
+        std::format("the source queue keeps the last {}, which may now be in both queues",
                     stats::count_of(confirmed_count, "task"));
     if (has_readers_)
         co_return advice{
-            fmt::format(
+            std::format(
                 "cannot know whether '{}' has dropped tasks, because a consumer has started",
                 queue_),
             kept, exit_code::temporary};
     const std::uint32_t lost = std::min(expected - length, length_);
     co_return advice{
-        fmt::format("'{}' discards tasks: it has {} instead of {}, and no consumer; {}", queue_,
+        std::format("'{}' discards tasks: it has {} instead of {}, and no consumer; {}", queue_,
                     length, expected,
                     lost == 0 ? "no task is lost"
-                              : fmt::format("up to {} of its oldest are lost", lost)),
+                              : std::format("up to {} of its oldest are lost", lost)),
         "remove its length limit or TTL, or set its overflow to reject-publish; " + kept,
         exit_code::temporary};
 }

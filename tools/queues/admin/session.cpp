@@ -9,13 +9,13 @@
 #include <queues/stats/status_text.hpp>
 
 #include <asio/co_spawn.hpp>
-#include <fmt/format.h>
 
 #include <unistd.h>
 
 #include <algorithm>
 #include <cerrno>
 #include <exception>
+#include <format>
 #include <system_error>
 #include <utility>
 
@@ -37,7 +37,7 @@ std::optional<std::vector<std::string>> parse_queues(const invocation& call,
     if (line.operands.size() < count_min)
         throw usage_error("QUEUE is missing");
     if (line.operands.size() > count_min && !allows_more)
-        throw usage_error(fmt::format("unexpected argument '{}'", line.operands[count_min]));
+        throw usage_error(std::format("unexpected argument '{}'", line.operands[count_min]));
     return line.operands;
 }
 

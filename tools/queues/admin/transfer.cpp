@@ -2,7 +2,7 @@
 
 #include <queues/browse/unknown_outcome.hpp>
 
-#include <fmt/format.h>
+#include <format>
 
 namespace taskwire::tools::admin {
 
@@ -22,10 +22,10 @@ advice advise_on_outcome(const publish_outcome& outcome, const move_target& targ
     if (outcome.code() == reply_code::access_refused)
         return advise(outcome.code(), outcome.text(), target.context());
     if (outcome.what() == publish_outcome::kind::unknown)
-        return {fmt::format("'{}' did not confirm a task ({}), so the outcome is unknown",
+        return {std::format("'{}' did not confirm a task ({}), so the outcome is unknown",
                             target.name(), outcome.text()),
                 transfer_doubt, exit_code::temporary};
-    return {fmt::format("'{}' did not accept a task: {} ({})", target.name(),
+    return {std::format("'{}' did not accept a task: {} ({})", target.name(),
                         to_string(outcome.what()), outcome.text()),
             concerns_all(outcome)
                 ? "it may be full or unavailable; the remaining tasks stay where they are"

@@ -8,9 +8,8 @@
 #include <queues/browse/unknown_outcome.hpp>
 #include <queues/stats/roll_call_locator.hpp>
 
-#include <fmt/format.h>
-
 #include <csignal>
+#include <format>
 
 namespace taskwire::tools::admin {
 
@@ -157,14 +156,14 @@ examine_queue(client main_client, control_channel& control, std::string queue) {
     if (!found.traits.is_complete)
         kind = co_await read_queue_kind(main_client, queue, control.broker());
     if (kind == queue_kind::stream)
-        throw advice_error({fmt::format("'{}' is a stream", queue),
+        throw advice_error({std::format("'{}' is a stream", queue),
                             "tasks need a quorum or a classic queue", exit_code::configuration});
     if (found.traits.is_auto_delete && !has_consumers)
         throw advice_error(
-            {fmt::format("'{}' is auto-delete, so reading it would delete it", queue),
+            {std::format("'{}' is auto-delete, so reading it would delete it", queue),
              "start a consumer first, and keep it running", exit_code::configuration});
     if (found.traits.has_single_active_consumer && has_consumers)
-        throw advice_error({fmt::format("'{}' delivers only to its active consumer", queue),
+        throw advice_error({std::format("'{}' delivers only to its active consumer", queue),
                             "stop its consumers first", exit_code::temporary});
     const broker_facts facts = co_await broker_facts_of(main_client);
     source_queue source{queue};
@@ -225,12 +224,12 @@ bool check_search_is_complete(reporter& log, browse::queue_pass& pass, const std
     if (pass.has_overlapped() ||
         reader.read() + reader.held_elsewhere() >= reader.count().value_or(0))
         return true;
-    log.important_warning(fmt::format("only the first {} of {} tasks in '{}' were searched",
+    log.important_warning(std::format("only the first {} of {} tasks in '{}' were searched",
                                       grouped(reader.read()), grouped(reader.count().value_or(0)),
                                       queue));
     if (pass.was_copy_nacked())
         log.error(
-            fmt::format("'{}' is full or unavailable, and a search needs room for copies", queue),
+            std::format("'{}' is full or unavailable, and a search needs room for copies", queue),
             "raise its max-length or max-length-bytes, or let workers shorten it; then run "
             "the command again");
     return false;
@@ -240,7 +239,7 @@ bool check_overlap(reporter& log, const std::string& queue, const task_search& s
     if (search.has_found_named_ids())
         return true;
     log.error(
-        fmt::format("another command was reading '{}' at the same time, so selected tasks may "
+        std::format("another command was reading '{}' at the same time, so selected tasks may "
                     "have been missed",
                     queue),
         "run this command again when the other one has ended");
@@ -250,7 +249,7 @@ bool check_overlap(reporter& log, const std::string& queue, const task_search& s
 bool check_overtaking(reporter& log, const std::string& queue, const task_search& search) {
     if (search.has_found_named_ids())
         return true;
-    log.error(fmt::format("tasks with a priority kept arriving in '{}', so selected tasks behind "
+    log.error(std::format("tasks with a priority kept arriving in '{}', so selected tasks behind "
                           "them may have been missed",
                           queue),
               "run this command again when fewer of them arrive");
@@ -260,7 +259,7 @@ bool check_overtaking(reporter& log, const std::string& queue, const task_search
 void warn_of_low_priorities(reporter& log, const browse::queue_pass& pass,
                             const std::string& queue) {
     if (pass.may_have_missed_low_priorities())
-        log.important_warning(fmt::format(
+        log.important_warning(std::format(
             "tasks arrived in '{}' during the search, and may hide tasks of a lower priority; to "
             "search those too, stop the queue's producers and run this command again",
             queue));

@@ -8,11 +8,11 @@
 #include <taskwire/asio.hpp>
 
 #include <asio/error.hpp>
-#include <fmt/format.h>
 
 #include <algorithm>
 #include <cstdint>
 #include <cstdlib>
+#include <format>
 #include <optional>
 
 namespace taskwire::tools {
@@ -27,15 +27,15 @@ advice on_queue_limit(const refusal_details& found, const advice_context& contex
     const std::uint64_t limit = found.limit.value_or(0);
     const bool is_for_vhost = !found.owner.empty();
     const std::string where =
-        is_for_vhost ? fmt::format("vhost '{}'", found.owner) : std::string{"the cluster"};
+        is_for_vhost ? std::format("vhost '{}'", found.owner) : std::string{"the cluster"};
     const std::string raise =
-        is_for_vhost ? fmt::format(R"(rabbitmqctl set_vhost_limits {} '{{"max-queues":{}}}')"
+        is_for_vhost ? std::format(R"(rabbitmqctl set_vhost_limits {} '{{"max-queues":{}}}')"
                                    "  # add the vhost's other limits",
                                    vhost_option(found.owner), suggest_limit(limit))
                      : std::string{"cluster_queue_limit in rabbitmq.conf"};
-    return {fmt::format("cannot create queue '{}': {} may have no more than {}", found.name, where,
+    return {std::format("cannot create queue '{}': {} may have no more than {}", found.name, where,
                         limit),
-            fmt::format("delete unused queues (for retry queues: {}), or "
+            std::format("delete unused queues (for retry queues: {}), or "
                         "raise the limit: {}",
                         suggested_command("topology", "--prune " + shell_operands({context.queue})),
                         raise),
@@ -46,28 +46,28 @@ advice on_channel_limit(const refusal_details& found) {
     if (!found.limit)
         return {found.words, "raise channel_max in rabbitmq.conf", exit_code::unavailable};
     if (found.owner.empty())
-        return {fmt::format("node '{}' allows no more than {} channels", found.name, *found.limit),
+        return {std::format("node '{}' allows no more than {} channels", found.name, *found.limit),
                 "close some, or raise channel_max_per_node in rabbitmq.conf",
                 exit_code::unavailable};
-    return {fmt::format("user '{}' may open no more than {} channels", found.owner, *found.limit),
+    return {std::format("user '{}' may open no more than {} channels", found.owner, *found.limit),
             "to raise the limit: rabbitmqctl set_user_limits " +
-                shell_operands({found.owner, fmt::format(R"({{"max-channels":{}}})",
+                shell_operands({found.owner, std::format(R"({{"max-channels":{}}})",
                                                          suggest_limit(*found.limit))}),
             exit_code::unavailable};
 }
 
 advice on_ack_timeout(std::optional<std::uint64_t> limit_ms, const advice_context& context) {
     const std::string allowed =
-        limit_ms ? fmt::format(" than the {} that the broker allows",
+        limit_ms ? std::format(" than the {} that the broker allows",
                                format_duration(std::chrono::milliseconds(*limit_ms)))
                  : " than the broker allows";
     std::string remedy = "raise consumer_timeout on the broker";
     if (context.tool.ends_with("worker"))
-        remedy = fmt::format("set --ack-deadline to {}, {}, or give --timeout",
+        remedy = std::format("set --ack-deadline to {}, {}, or give --timeout",
                              limit_ms ? spell_duration(std::chrono::milliseconds(*limit_ms))
                                       : "the broker's limit",
                              remedy);
-    return {fmt::format("a task ran longer{}; it has been requeued", allowed), remedy,
+    return {std::format("a task ran longer{}; it has been requeued", allowed), remedy,
             exit_code::temporary};
 }
 
@@ -80,22 +80,22 @@ std::optional<advice> on_refused_request(const refusal_details& found,
     switch (found.kind) {
     case refusal_kind::no_queue:
         return advice{
-            fmt::format("queue '{}' does not exist", name),
-            fmt::format("start a worker first, or create it: {}",
+            std::format("queue '{}' does not exist", name),
+            std::format("start a worker first, or create it: {}",
                         suggested_command("producer",
                                           "--create " + shell_operands({name}) + " </dev/null")),
             exit_code::configuration};
     case refusal_kind::no_exchange:
-        return advice{fmt::format("exchange '{}' does not exist", name),
+        return advice{std::format("exchange '{}' does not exist", name),
                       "declare it first; taskwire creates queues, but not exchanges",
                       exit_code::configuration};
     case refusal_kind::different_queue:
         return advice{
-            fmt::format("queue '{}' exists with different arguments: {}", name, found.words),
+            std::format("queue '{}' exists with different arguments: {}", name, found.words),
             "use it without --create, or delete it so that it is created again",
             exit_code::configuration};
     case refusal_kind::exclusive_consumer:
-        return advice{fmt::format("queue '{}' has an exclusive consumer", name),
+        return advice{std::format("queue '{}' has an exclusive consumer", name),
                       "stop that consumer, or use another queue", exit_code::configuration};
     case refusal_kind::reserved_name:
         return advice{found.words, "names that start with 'amq.' are reserved; choose another name",
@@ -105,8 +105,8 @@ std::optional<advice> on_refused_request(const refusal_details& found,
                       exit_code::configuration};
     case refusal_kind::no_permission:
         return advice{
-            fmt::format("user '{}' has no {} permission for {}", user, found.permission, name),
-            fmt::format("its {} pattern must match that name; to see it: rabbitmqctl "
+            std::format("user '{}' has no {} permission for {}", user, found.permission, name),
+            std::format("its {} pattern must match that name; to see it: rabbitmqctl "
                         "list_user_permissions {}",
                         found.permission, shell_operands({user})),
             exit_code::no_permission};
@@ -117,7 +117,7 @@ std::optional<advice> on_refused_request(const refusal_details& found,
     case refusal_kind::size_limit:
         if (const auto size = refused_size(found.words); size && found.limit)
             return advice{
-                fmt::format("a task is {}; the broker accepts {}", format_size(*size),
+                std::format("a task is {}; the broker accepts {}", format_size(*size),
                             format_size(*found.limit)),
                 "raise max_message_size on the broker, or skip such tasks with --max-size",
                 exit_code::failed_tasks};
@@ -131,8 +131,8 @@ advice on_not_allowed(const refusal_details& found, const advice_context& contex
     switch (found.kind) {
     case refusal_kind::no_vhost:
         return {
-            fmt::format("no vhost '{}'", context.vhost),
-            fmt::format("the default vhost is written %2f; create one: rabbitmqctl add_vhost {}",
+            std::format("no vhost '{}'", context.vhost),
+            std::format("the default vhost is written %2f; create one: rabbitmqctl add_vhost {}",
                         shell_operands({context.vhost})),
             exit_code::no_permission};
     case refusal_kind::channel_limit:
@@ -140,8 +140,8 @@ advice on_not_allowed(const refusal_details& found, const advice_context& contex
     case refusal_kind::connection_limit:
         return {found.words, "close connections, or raise the limit", exit_code::unavailable};
     case refusal_kind::no_vhost_permission:
-        return {fmt::format("user '{}' may not use vhost '{}'", context.user, context.vhost),
-                fmt::format("to grant it all permissions: rabbitmqctl set_permissions {} {}",
+        return {std::format("user '{}' may not use vhost '{}'", context.user, context.vhost),
+                std::format("to grant it all permissions: rabbitmqctl set_permissions {} {}",
                             vhost_option(context.vhost),
                             shell_operands({context.user, ".*", ".*", ".*"})),
                 exit_code::no_permission};
@@ -162,39 +162,39 @@ advice on_reply_code(const close_reason& why, const advice_context& context) {
     switch (static_cast<reply_code>(why.code.value())) {
     case reply_code::not_found:
         if (found.kind == refusal_kind::node_down)
-            return {fmt::format("the node of queue '{}' is down", queue),
+            return {std::format("the node of queue '{}' is down", queue),
                     "start that node; a quorum queue needs a majority of its nodes",
                     exit_code::unavailable};
-        return {fmt::format("cannot know whether queue '{}' exists: {}", queue, found.words),
+        return {std::format("cannot know whether queue '{}' exists: {}", queue, found.words),
                 "check the broker's log", exit_code::unavailable};
     case reply_code::precondition_failed:
         return {"the broker refused: " + found.words, {}, exit_code::configuration};
     case reply_code::access_refused:
         return {
-            fmt::format("user '{}': {}", context.user, found.words), {}, exit_code::no_permission};
+            std::format("user '{}': {}", context.user, found.words), {}, exit_code::no_permission};
     case reply_code::not_allowed:
         return on_not_allowed(found, context);
     case reply_code::resource_locked:
-        return {fmt::format("queue '{}' is exclusive to another connection", context.queue),
+        return {std::format("queue '{}' is exclusive to another connection", context.queue),
                 "use another queue, or close that connection", exit_code::configuration};
     case reply_code::no_route:
         return {found.words, {}, exit_code::failed_tasks};
     case reply_code::connection_forced:
         return {
-            fmt::format("the broker at {} closed the connection: {}", context.hosts, found.words),
+            std::format("the broker at {} closed the connection: {}", context.hosts, found.words),
             "the broker is shutting down, or an operator closed the connection",
             exit_code::unavailable};
     case reply_code::internal_error:
         // Source: RabbitMQ 3.13.7, rabbit_binary_generator.erl, amqp_exception_explanation/2.
         if (!is_latin_1(queue + context.vhost))
-            return {fmt::format("{}: {} (RabbitMQ 3.13 fails on names outside Latin-1)",
+            return {std::format("{}: {} (RabbitMQ 3.13 fails on names outside Latin-1)",
                                 context.hosts, why.text),
                     "on that version, use another name or upgrade the broker",
                     exit_code::unavailable};
         [[fallthrough]];
     default:
         return {
-            fmt::format("{}: {}", context.hosts, why.text.empty() ? why.code.message() : why.text),
+            std::format("{}: {}", context.hosts, why.text.empty() ? why.code.message() : why.text),
             {},
             exit_code::unavailable};
     }
@@ -205,7 +205,7 @@ advice on_tls_code(errc code, std::string_view text, const advice_context& conte
     // The text of tls_required does not name the server.
     const bool is_named = !text.empty() && code != errc::tls_required;
     const std::string problem =
-        fmt::format("{}: {}", std::error_code{code}.message(), is_named ? text : context.hosts);
+        std::format("{}: {}", std::error_code{code}.message(), is_named ? text : context.hosts);
     switch (code) {
     case errc::certificate_expired:
         return {problem, "renew the broker's certificate, or check this machine's clock",
@@ -247,24 +247,24 @@ advice on_our_code(errc code, std::string_view text, const advice_context& conte
     case errc::login_refused:
         if (text.contains("initial_frame_max"))
             return {
-                fmt::format(
+                std::format(
                     "{} closed the connection during the login; the credentials may be too long",
                     context.hosts),
                 "a long token needs a higher initial_frame_max in the broker's rabbitmq.conf",
                 exit_code::no_permission};
         if (context.user.empty())
-            return {fmt::format("login refused at {}", context.hosts),
+            return {std::format("login refused at {}", context.hosts),
                     "the URL has no user; if its password is a token, that may have expired",
                     exit_code::no_permission};
-        return {fmt::format("login refused for user '{}' at {}", context.user, context.hosts),
+        return {std::format("login refused for user '{}' at {}", context.user, context.hosts),
                 "check the user and the password in the URL; 'guest' works only from localhost",
                 exit_code::no_permission};
     case errc::no_common_mechanism:
-        return {fmt::format("no login mechanism in common with {}: {}", context.hosts, text),
+        return {std::format("no login mechanism in common with {}: {}", context.hosts, text),
                 {},
                 exit_code::no_permission};
     case errc::handshake_timed_out:
-        return {fmt::format("{} accepted the connection but does not answer", context.hosts),
+        return {std::format("{} accepted the connection but does not answer", context.hosts),
                 "use amqps:// for a TLS port and amqp:// for a plain one; the broker may also be "
                 "overloaded",
                 exit_code::unavailable};
@@ -284,28 +284,28 @@ advice on_our_code(errc code, std::string_view text, const advice_context& conte
     case errc::bad_frame_end:
     case errc::unknown_frame_type:
     case errc::frame_too_large:
-        return {fmt::format("the server at {} does not speak AMQP 0-9-1", context.hosts),
+        return {std::format("the server at {} does not speak AMQP 0-9-1", context.hosts),
                 "the usual port is 5672; 15672 is the management UI", exit_code::unavailable};
     case errc::request_timed_out:
-        return {fmt::format("the broker at {} did not answer in time", context.hosts),
+        return {std::format("the broker at {} did not answer in time", context.hosts),
                 "it may be overloaded, or the node of the queue may be down",
                 exit_code::unavailable};
     case errc::channels_exhausted:
         return {"the connection has reached its limit on channels",
                 "raise channel_max in the URL or in rabbitmq.conf", exit_code::unavailable};
     case errc::heartbeat_missed:
-        return {fmt::format("the broker at {} has been silent for two heartbeats", context.hosts),
+        return {std::format("the broker at {} has been silent for two heartbeats", context.hosts),
                 "check the network between this machine and the broker", exit_code::unavailable};
     case errc::confirms_missed:
-        return {fmt::format("the node at {} confirms nothing, and may be cut off from its cluster",
+        return {std::format("the node at {} confirms nothing, and may be cut off from its cluster",
                             context.hosts),
                 "see rabbitmqctl cluster_status, or raise --confirm-timeout if it is only slow",
                 exit_code::unavailable};
     case errc::connection_lost:
-        return {fmt::format("the connection to {} was lost", context.hosts),
+        return {std::format("the connection to {} was lost", context.hosts),
                 "check the broker's log", exit_code::unavailable};
     default:
-        return {fmt::format("{}: {}", context.hosts,
+        return {std::format("{}: {}", context.hosts,
                             text.empty() ? std::error_code{code}.message() : std::string(text)),
                 {},
                 exit_code::unavailable};
@@ -314,27 +314,27 @@ advice on_our_code(errc code, std::string_view text, const advice_context& conte
 
 advice on_system_code(std::error_code code, const advice_context& context) {
     if (code == asio::error::connection_refused)
-        return {fmt::format("no broker at {}", context.hosts),
+        return {std::format("no broker at {}", context.hosts),
                 "is RabbitMQ running? set --url or $AMQP_URL", exit_code::unavailable};
     if (code == asio::error::host_not_found || code == asio::error::no_data ||
         code == asio::error::host_not_found_try_again)
-        return {fmt::format("cannot resolve the host name in {}", context.hosts),
+        return {std::format("cannot resolve the host name in {}", context.hosts),
                 "check --url or $AMQP_URL, and DNS", exit_code::unavailable};
     if (code == asio::error::no_descriptors)
-        return {fmt::format("cannot open a socket for {}; there may be too many open files",
+        return {std::format("cannot open a socket for {}; there may be too many open files",
                             context.hosts),
                 "check the limit with ulimit -n", exit_code::temporary};
     if (code == asio::error::timed_out)
-        return {fmt::format("timed out connecting to {}", context.hosts),
+        return {std::format("timed out connecting to {}", context.hosts),
                 "check --url and firewalls, or raise --connect-timeout", exit_code::unavailable};
     if (code == asio::error::host_unreachable || code == asio::error::network_unreachable)
-        return {fmt::format("cannot reach {}: {}", context.hosts, code.message()),
+        return {std::format("cannot reach {}: {}", context.hosts, code.message()),
                 "check the network, --url or $AMQP_URL", exit_code::unavailable};
     if (code == asio::error::eof || code == asio::error::connection_reset ||
         code == asio::error::broken_pipe)
-        return {fmt::format("the connection to {} was lost", context.hosts),
+        return {std::format("the connection to {} was lost", context.hosts),
                 "check the broker's log", exit_code::unavailable};
-    return {fmt::format("{}: {}", context.hosts, code.message()), {}, exit_code::unavailable};
+    return {std::format("{}: {}", context.hosts, code.message()), {}, exit_code::unavailable};
 }
 
 /// After these, the next host is tried. So the error is that of the last one.
@@ -386,17 +386,17 @@ advice advise(const close_reason& why, const advice_context& context) {
     advice result = why.code.category() == reply_category() ? on_reply_code(why, narrowed)
                                                             : advise(why.code, why.text, narrowed);
     if (narrowed.hosts != context.hosts && is_failure_to_connect(why.code))
-        result.problem += fmt::format(" (tried {})", context.hosts);
+        result.problem += std::format(" (tried {})", context.hosts);
     return result;
 }
 
 advice missing_queue(const std::string& queue) {
-    return {fmt::format("queue '{}' does not exist", queue),
+    return {std::format("queue '{}' does not exist", queue),
             "check the name, and the vhost in the URL", exit_code::configuration};
 }
 
 std::string describe_new_queue(const std::string& queue, const std::string& failed_queue) {
-    return fmt::format("created queue '{0}', and '{1}' for tasks that fail; other clients must "
+    return std::format("created queue '{0}', and '{1}' for tasks that fail; other clients must "
                        "declare '{0}' passively, or not at all",
                        queue, failed_queue);
 }
@@ -405,7 +405,7 @@ std::string describe_blocked(bool blocked, std::string_view reason) {
     if (!blocked)
         return "the broker accepts messages again";
     return reason.empty() ? "broker paused publishers; waiting"
-                          : fmt::format("broker paused publishers: {}; waiting", reason);
+                          : std::format("broker paused publishers: {}; waiting", reason);
 }
 
 } // namespace taskwire::tools

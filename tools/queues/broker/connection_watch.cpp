@@ -6,8 +6,8 @@
 #include <taskwire/printable.hpp>
 
 #include <asio/post.hpp>
-#include <fmt/format.h>
 
+#include <format>
 #include <optional>
 #include <utility>
 
@@ -59,7 +59,7 @@ void connection_watch::on(const client_event::lost& event) {
     // A queue that does not answer may cost the connection: that is one trouble.
     is_told_ = is_told_ || is_quiet_ || has_unavailable_queue();
     if (!std::exchange(is_told_, true))
-        say_.warning(fmt::format("connection lost: {}; trying again{}", refusal_, for_how_long()));
+        say_.warning(std::format("connection lost: {}; trying again{}", refusal_, for_how_long()));
 }
 
 void connection_watch::on(const client_event::waiting& event) {
@@ -68,9 +68,9 @@ void connection_watch::on(const client_event::waiting& event) {
         proto::is_fatal(event.why.code) && std::exchange(refusal_, problem) != problem;
     const bool is_first_attempt = !is_told_ && loss_count_ == 0;
     if (!std::exchange(is_told_, true) || (is_new_refusal && !is_quiet_))
-        say_.warning(fmt::format("{}; trying again{}", problem, for_how_long()));
+        say_.warning(std::format("{}; trying again{}", problem, for_how_long()));
     else
-        say_.detail(fmt::format("{}; next attempt in {}", problem, format_duration(event.pause)));
+        say_.detail(std::format("{}; next attempt in {}", problem, format_duration(event.pause)));
     if (const std::string remedy = advise(event.why, context_).remedy;
         is_first_attempt && !remedy.empty())
         say_.info(remedy);
@@ -80,21 +80,21 @@ void connection_watch::on(const client_event::recovered& event) {
     is_connected_ = true;
     is_told_ = false;
     changed_.now();
-    const std::string news = fmt::format("reconnected after {}", format_duration(event.outage));
+    const std::string news = std::format("reconnected after {}", format_duration(event.outage));
     if (is_quiet_ || has_unavailable_queue())
         say_.detail(news);
     else
         say_.info(news);
-    say_.detail(fmt::format("connected to {}", event.endpoint));
+    say_.detail(std::format("connected to {}", event.endpoint));
     for (const auto* refused : {&event.failures, &event.refused_for_now})
         for (const auto& each : *refused)
-            say_.detail(fmt::format("{}: {}", each.what, describe(each.why)));
+            say_.detail(std::format("{}: {}", each.what, describe(each.why)));
     for (const auto& each : event.refused_for_now)
         report_if_silent(each);
     is_binding_given_up_ = false;
     binding_problem_ = explain_bindings(event.refused_for_now);
     if (!binding_problem_.empty())
-        say_.warning(fmt::format("{}; trying again for {}", binding_problem_,
+        say_.warning(std::format("{}; trying again for {}", binding_problem_,
                                  spell_duration(proto::recovery_options{}.retry_refused_for)));
     if (const std::string problem = explain_bindings(event.failures); !problem.empty())
         give_up_binding(problem);
@@ -103,10 +103,10 @@ void connection_watch::on(const client_event::recovered& event) {
 void connection_watch::on(const client_event::completed& event) {
     if (event.failures.empty() && event.consumers > 0)
         for (const std::string& queue : silent_queues_)
-            say_.info(fmt::format("queue '{}' is back", queue));
+            say_.info(std::format("queue '{}' is back", queue));
     silent_queues_.clear();
     for (const auto& each : event.failures)
-        say_.detail(fmt::format("{}: {}", each.what, describe(each.why)));
+        say_.detail(std::format("{}: {}", each.what, describe(each.why)));
     if (const std::string problem = explain_bindings(event.failures); !problem.empty())
         give_up_binding(problem);
     if (!is_binding_given_up_ && !std::exchange(binding_problem_, {}).empty())
@@ -119,7 +119,7 @@ void connection_watch::report_if_silent(const client_event::recovered::failure& 
         return;
     const std::string queue = refusal.what.substr(prefix.size());
     if (silent_queues_.insert(queue).second)
-        say_.warning(fmt::format("queue '{}' does not answer; its node may be down", queue));
+        say_.warning(std::format("queue '{}' does not answer; its node may be down", queue));
 }
 
 /// Explains the first refusal of a binding; "" if there is none. A queue that is unavailable keeps
@@ -135,7 +135,7 @@ std::string connection_watch::explain_bindings(
 void connection_watch::give_up_binding(const std::string& problem) {
     is_binding_given_up_ = true;
     binding_problem_ = problem;
-    say_.error(problem, fmt::format("fix that, then restart {}; until then the queue may miss "
+    say_.error(problem, std::format("fix that, then restart {}; until then the queue may miss "
                                     "messages from the exchange",
                                     context_.tool));
 }
@@ -152,14 +152,14 @@ bool connection_watch::may_await_queue(const error& refusal, const std::string& 
         about.queue = queue.empty() ? context_.queue : queue;
         if (wait_max_ != std::chrono::milliseconds::zero())
             say_.warning(
-                fmt::format("{}; trying again{}", advise(refusal, about).problem, for_how_long()));
+                std::format("{}; trying again{}", advise(refusal, about).problem, for_how_long()));
     }
     return !wait_max_ || now - since->second < *wait_max_;
 }
 
 void connection_watch::on_queue_back(const std::string& queue) {
     if (away_since_.erase(queue) > 0)
-        say_.info(fmt::format("queue '{}' is back", queue.empty() ? context_.queue : queue));
+        say_.info(std::format("queue '{}' is back", queue.empty() ? context_.queue : queue));
 }
 
 asio::awaitable<void>

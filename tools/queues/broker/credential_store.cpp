@@ -3,10 +3,9 @@
 #include <common/cli/shared_options.hpp>
 #include <common/cli/usage_error.hpp>
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <filesystem>
+#include <format>
 #include <system_error>
 #include <utility>
 
@@ -49,14 +48,14 @@ void credential_store::reload() {
     try {
         found = connect_options::from_uri(read_url_file(path_, "--url-file"));
     } catch (const usage_error& mistake) {
-        return log_.warning_once(fmt::format("{}; keeping the old credentials", mistake.what()));
+        return log_.warning_once(std::format("{}; keeping the old credentials", mistake.what()));
     } catch (const std::system_error&) { // not logged: the text could show the password
         return log_.warning_once(
-            fmt::format("{} no longer holds a valid URL; keeping the old credentials", path_));
+            std::format("{} no longer holds a valid URL; keeping the old credentials", path_));
     }
     if (address_of(found) != address_)
         log_.warning_once(
-            fmt::format("{} now names another host or vhost, which takes a restart", path_));
+            std::format("{} now names another host or vhost, which takes a restart", path_));
     const proto::credentials& latest = found.protocol.credentials;
     if (are_equal(latest, accepted_)) {
         candidate_.reset();
@@ -90,9 +89,9 @@ void credential_store::on_accepted(const proto::credentials& used) {
     const std::string old_user = std::exchange(accepted_, used).user;
     candidate_.reset();
     if (accepted_.user == old_user)
-        return log_.info(fmt::format("using the new credentials in {}", path_));
+        return log_.info(std::format("using the new credentials in {}", path_));
     log_.warning(
-        fmt::format("using the new credentials in {} for new connections, but open ones "
+        std::format("using the new credentials in {} for new connections, but open ones "
                     "keep the old user '{}'; restart this process before you delete that user",
                     path_, old_user));
 }
@@ -100,7 +99,7 @@ void credential_store::on_accepted(const proto::credentials& used) {
 bool credential_store::on_refused(const proto::credentials& used, const error& refusal) {
     prefers_candidate_ = !candidate_ || !are_equal(used, *candidate_);
     if (!prefers_candidate_ && !std::exchange(is_refusal_reported_, true))
-        log_.warning(fmt::format(
+        log_.warning(std::format(
             "login refused with the new credentials in {}, so the old ones stay for now: {}", path_,
             refusal.what()));
     return candidate_.has_value();

@@ -2,9 +2,8 @@
 
 #include <common/task_format/format.hpp>
 
-#include <fmt/format.h>
-
 #include <algorithm>
+#include <format>
 
 namespace taskwire::tools {
 
@@ -25,7 +24,7 @@ std::string file_name_of(std::string_view id) {
     std::string name;
     for (const char c : id) {
         name += is_kept(c, name.empty()) ? std::string(1, c)
-                                         : fmt::format("%{:02X}", static_cast<unsigned char>(c));
+                                         : std::format("%{:02X}", static_cast<unsigned char>(c));
     }
     if (name.size() <= whole_size_max)
         return name;

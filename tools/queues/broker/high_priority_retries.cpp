@@ -5,7 +5,7 @@
 #include <queues/broker/queue_stats.hpp>
 #include <queues/broker/queues.hpp>
 
-#include <fmt/format.h>
+#include <format>
 
 namespace taskwire::tools {
 
@@ -48,7 +48,7 @@ asio::awaitable<bool> high_priority_retries::provide(Connection& connection, bro
     if (!facts.priorities_delay_expiry)
         co_return false;
     std::string remedy =
-        fmt::format("to see what is missing: {}",
+        std::format("to see what is missing: {}",
                     suggested_command("topology", "--priorities " + shell_operands({queue_})));
     try {
         const planned_queue plan = plan_retry_queue(queue_, time, retry_priority::high);
@@ -58,7 +58,7 @@ asio::awaitable<bool> high_priority_retries::provide(Connection& connection, bro
     } catch (const queue_name_error& name_too_long) {
         remedy = name_too_long.what();
     }
-    log_.warning(fmt::format("cannot use queue '{}', so tasks with a priority above 4 wait in "
+    log_.warning(std::format("cannot use queue '{}', so tasks with a priority above 4 wait in "
                              "'{}', where they can delay other tasks; {}",
                              retry_queue_name(queue_, time, retry_priority::high),
                              retry_queue_name(queue_, time), remedy));

@@ -2,7 +2,7 @@
 
 #include <common/cli/shell_word.hpp>
 
-#include <fmt/format.h>
+#include <format>
 
 namespace taskwire::tools {
 
@@ -31,7 +31,7 @@ nlohmann::json safe_policy_definition(const broker_facts& facts) {
 std::string safe_policy(const std::string& queue, const std::string& vhost,
                         const broker_facts& facts) {
     const std::string pattern = work_queue_pattern(queue);
-    return fmt::format("rabbitmqctl set_policy {} --priority 100 --apply-to queues {}",
+    return std::format("rabbitmqctl set_policy {} --priority 100 --apply-to queues {}",
                        vhost_option(vhost),
                        shell_operands({queue, pattern, safe_policy_definition(facts).dump()}));
 }

@@ -4,8 +4,7 @@
 #include <queues/broker/advice.hpp>
 #include <queues/broker/queue_stats.hpp>
 
-#include <fmt/format.h>
-
+#include <format>
 #include <functional>
 #include <utility>
 
@@ -222,9 +221,9 @@ queue_answer explain(const error& fault, const std::string& queue,
         return queue_counts{0, unproven->consumers, false};
     if (is_zero && fault.code() == reply_code::not_implemented) // only streams lack basic.get
         return no_count{
-            fmt::format("'{}' is a stream; tasks need a quorum or a classic queue", queue)};
+            std::format("'{}' is a stream; tasks need a quorum or a classic queue", queue)};
     if (is_zero)
-        return no_count{fmt::format(
+        return no_count{std::format(
             "queue '{}' has no responsive leader; see rabbitmq-queues quorum_status {} {}", queue,
             vhost_option(to.protocol.virtual_host), shell_operands({queue}))};
     return no_count{advise(fault, make_advice_context({}, to, queue)).problem};

@@ -3,10 +3,9 @@
 #include <common/task_format/format.hpp>
 #include <common/units/duration.hpp>
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <cstddef>
+#include <format>
 #include <string_view>
 #include <utility>
 
@@ -23,7 +22,7 @@ std::string parse_retry_delays(const std::string& text, retry_delays& out) {
         if (!fault.empty())
             return fault;
         if (found.times.back() > retry_delay_max)
-            return fmt::format("'{}' is longer than the broker's maximum delay of {}", item,
+            return std::format("'{}' is longer than the broker's maximum delay of {}", item,
                                format_duration(retry_delay_max));
         if (comma == rest.size())
             break;

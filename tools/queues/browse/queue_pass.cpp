@@ -4,10 +4,9 @@
 #include <queues/broker/advice_error.hpp>
 #include <queues/broker/queues.hpp>
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <exception>
+#include <format>
 #include <limits>
 #include <utility>
 
@@ -102,9 +101,9 @@ asio::awaitable<void> queue_pass::check_copying() {
     const bool must_publish = has_alarm_ && plan_.on_alarm == alarm_rule::refuse;
     if (needs_copies || must_publish ||
         (plan_.on_alarm == alarm_rule::requeue_if_unchecked && !plan_.is_unchecked)) {
-        obstacle->problem += fmt::format(", so no task was read from '{}'", plan_.queue);
+        obstacle->problem += std::format(", so no task was read from '{}'", plan_.queue);
         if (!must_publish)
-            obstacle->remedy += fmt::format(
+            obstacle->remedy += std::format(
                 "{}--unchecked requeues the tasks instead of copying them, which can {}",
                 obstacle->remedy.empty() ? "" : "; ",
                 needs_copies ? "drop them if the queue has a delivery limit" : "count as a crash");
@@ -152,7 +151,7 @@ asio::awaitable<std::optional<advice>> queue_pass::probe() {
     std::optional<advice> obstacle;
     has_alarm_ = copies_.is_blocked();
     if (has_alarm_)
-        obstacle = {fmt::format("the broker has a memory or disk alarm ({})", alarm_reason_),
+        obstacle = {std::format("the broker has a memory or disk alarm ({})", alarm_reason_),
                     "try again when the alarm has ended", exit_code::temporary};
     else if (outcome.what() != publish_outcome::kind::returned && !outcome.confirmed())
         obstacle = advise(outcome.code(), outcome.text(), context);
@@ -312,7 +311,7 @@ bool queue_pass::take_repeat(read_task& task) {
 void queue_pass::show_progress() {
     const auto now = redrawn_line::clock::now();
     if (log_.line().due(now)) {
-        log_.line().update(fmt::format("{} of {} read", grouped(reader_->read()),
+        log_.line().update(std::format("{} of {} read", grouped(reader_->read()),
                                        grouped(reader_->expected_count())),
                            now);
     }

@@ -4,10 +4,10 @@
 #include <queues/browse/dead_letters.hpp>
 
 #include <asio/steady_timer.hpp>
-#include <fmt/format.h>
 
 #include <algorithm>
 #include <chrono>
+#include <format>
 #include <iterator>
 #include <utility>
 
@@ -88,7 +88,7 @@ asio::awaitable<void> returner::run_trial() {
         undecided_.erase(undecided_.begin());
         co_return keep(undecided_);
     }
-    say_.warning(fmt::format("'{}' did not return a requeued dead letter, so it is published "
+    say_.warning(std::format("'{}' did not return a requeued dead letter, so it is published "
                              "again, and the others are copied; if the cause is no delivery-limit "
                              "of 0 but a delayed-retry-type, that one will be there twice",
                              queue_));
@@ -164,7 +164,7 @@ void returner::on_missing_tasks() {
     may_have_lost_ |= takes_risk_;
     if (!takes_risk_ && !requeues_.is_counted() && !rules_.may_have_workers) {
         say_.warning(
-            fmt::format("the tasks that were requeued in '{}' are not visible yet; a policy "
+            std::format("the tasks that were requeued in '{}' are not visible yet; a policy "
                         "with delayed-retry-type hides them until its delay has passed",
                         queue_));
     }
@@ -172,14 +172,14 @@ void returner::on_missing_tasks() {
 
 std::optional<advice> returner::harm() const {
     if (may_have_lost_)
-        return advice{fmt::format("tasks in '{}' were requeued instead of copied, and have not "
+        return advice{std::format("tasks in '{}' were requeued instead of copied, and have not "
                                   "returned; its delivery limit may have dropped them",
                                   queue_),
                       "look for them behind its dead-letter exchange, and raise its "
                       "delivery-limit before you read it again",
                       exit_code::temporary};
     if (may_have_duplicated_)
-        return advice{fmt::format("copying the tasks in '{}' was interrupted", queue_),
+        return advice{std::format("copying the tasks in '{}' was interrupted", queue_),
                       "no task is lost, but some may be there twice, or in another order",
                       exit_code::temporary};
     return std::nullopt;
@@ -235,8 +235,8 @@ asio::awaitable<bool> returner::replace(std::vector<read_task> group) {
     if (dropped > 0) {
         // Otherwise the queue has copies whose originals are gone, or tasks that were not read.
         const bool holds_all = is_rest && !has_replaced_;
-        const std::string lost = holds_all ? "" : fmt::format("; {} are lost", dropped);
-        say_.warning_once(fmt::format("'{}' has a length limit and drops tasks{}; this policy "
+        const std::string lost = holds_all ? "" : std::format("; {} are lost", dropped);
+        say_.warning_once(std::format("'{}' has a length limit and drops tasks{}; this policy "
                                       "keeps them: {}",
                                       queue_, lost, rules_.safe_policy));
         if (holds_all)
@@ -266,7 +266,7 @@ asio::awaitable<bool> returner::copy(const std::vector<read_task>& group, std::s
             may_have_duplicated_ |= outcome.what() == publish_outcome::kind::unknown &&
                                     outcome.code() != reply_code::access_refused;
             if (!outcome.confirmed())
-                problem = fmt::format("{} ({})", to_string(outcome.what()), outcome.text());
+                problem = std::format("{} ({})", to_string(outcome.what()), outcome.text());
         };
         try {
             co_await publish_copy(copies_, queue_, copy, task.body(), on_outcome);
@@ -280,7 +280,7 @@ asio::awaitable<bool> returner::copy(const std::vector<read_task>& group, std::s
             return requeues_.risk_of(each.message) != requeue_risk::none;
         });
     if (!problem.empty() && (is_limited || (was_copy_nacked_ && rules_.may_have_workers))) {
-        say_.warning_once(fmt::format(
+        say_.warning_once(std::format(
             "'{}' does not accept copies of its tasks: {}; requeueing them instead, "
             "which {}",
             queue_, problem,
@@ -326,7 +326,7 @@ asio::awaitable<void> returner::remove_copies() {
         }
         co_await temporary.close();
     } catch (const error& fault) {
-        say_.detail(fmt::format("some tasks may be in '{}' twice: {}", queue_, fault.what()));
+        say_.detail(std::format("some tasks may be in '{}' twice: {}", queue_, fault.what()));
     }
 }
 
@@ -334,7 +334,7 @@ void returner::report_copy(const delivery& original) {
     if (facts_.ignores_published_deaths || rules_.copy != copy_to_keep ||
         !is_foreign_dead_letter(original))
         return;
-    say_.warning_once(fmt::format(
+    say_.warning_once(std::format(
         "dead letters in '{}' were replaced with copies, which have no x-death; their origin "
         "is in the headers {}, {} and {}",
         queue_, exchange_header, routing_key_header, source_queues_header));

@@ -6,9 +6,8 @@
 #include <taskwire/error.hpp>
 #include <taskwire/printable.hpp>
 
-#include <fmt/format.h>
-
 #include <algorithm>
+#include <format>
 #include <utility>
 
 namespace taskwire::tools::management {
@@ -25,7 +24,7 @@ constexpr const char* check_url =
 
 api_error error_at(const api_address& address, const std::string& problem, std::string remedy,
                    exit_code code) {
-    return api_error({printable(fmt::format("management API at {}: {}", address.url(), problem)),
+    return api_error({printable(std::format("management API at {}: {}", address.url(), problem)),
                       std::move(remedy), code});
 }
 
@@ -42,26 +41,26 @@ api_error connection_error(const api_address& address, const detail::diagnosis& 
 api_error status_error(const api_address& address, const http_response& response) {
     const std::string& user = address.connection.protocol.credentials.user;
     const std::string& vhost = address.connection.protocol.virtual_host;
-    const std::string status = fmt::format("HTTP status {}", response.status);
+    const std::string status = std::format("HTTP status {}", response.status);
     if (response.body.contains("Not management user"))
-        return error_at(address, fmt::format("user '{}' lacks the tag 'management'", user),
+        return error_at(address, std::format("user '{}' lacks the tag 'management'", user),
                         "rabbitmqctl set_user_tags " + shell_operands({user, "management"}),
                         exit_code::no_permission);
     // RabbitMQ 4.3 answers 404 both for a forbidden vhost and for a missing vhost.
     if (response.status == HTTP_STATUS_NOT_FOUND && response.body.starts_with(R"({"error")"))
         return error_at(
             address,
-            fmt::format("user '{}' has no access to vhost '{}', or it is missing", user, vhost),
+            std::format("user '{}' has no access to vhost '{}', or it is missing", user, vhost),
             "check the user's permissions, and that --api-url names this broker",
             exit_code::no_permission);
     if (response.status == HTTP_STATUS_UNAUTHORIZED || response.status == HTTP_STATUS_FORBIDDEN)
-        return error_at(address, fmt::format("user '{}' was refused ({})", user, status),
-                        fmt::format("check the password, and that the user has the tag "
+        return error_at(address, std::format("user '{}' was refused ({})", user, status),
+                        std::format("check the password, and that the user has the tag "
                                     "'management' and access to vhost '{}'",
                                     vhost),
                         exit_code::no_permission);
     if (response.status / 100 == 3)
-        return error_at(address, fmt::format("redirects are not followed ({})", status),
+        return error_at(address, std::format("redirects are not followed ({})", status),
                         "give the final URL in --api-url; it may need https://",
                         exit_code::configuration);
     if (response.status / 100 == 5 || response.status == HTTP_STATUS_TOO_MANY_REQUESTS)
@@ -86,7 +85,7 @@ void check_vhosts(const api_address& address, const json& document) {
     for (const json& entry : document.contains("items") ? document.at("items") : document)
         if (entry.contains("vhost") && entry.at("vhost") != vhost)
             throw error_at(address,
-                           fmt::format("a request for vhost '{}' was answered for vhost '{}'",
+                           std::format("a request for vhost '{}' was answered for vhost '{}'",
                                        vhost, entry.at("vhost").get<std::string>()),
                            "a proxy must pass %2F in the path unchanged; in nginx, give proxy_pass "
                            "no path, and set the broker's management.path_prefix instead",
@@ -241,7 +240,7 @@ void api::cancel() {
 }
 
 api_error api::other_broker(const std::string& queue) const {
-    return error_at(address_, fmt::format("it does not list queue '{}', which exists", queue),
+    return error_at(address_, std::format("it does not list queue '{}', which exists", queue),
                     "check that --api-url and --url name the same broker",
                     exit_code::configuration);
 }
@@ -262,7 +261,7 @@ asio::awaitable<broker_facts> api::identify() {
                     [&broker_cluster](const json& list) { return has_node(list, broker_cluster); }))
             throw error_at(
                 address_,
-                fmt::format("it belongs to cluster '{}', but the broker to '{}'", api_cluster,
+                std::format("it belongs to cluster '{}', but the broker to '{}'", api_cluster,
                             broker_cluster),
                 "check --api-url and --url; if this is one cluster, name it with rabbitmqctl "
                 "set_cluster_name",
@@ -290,7 +289,7 @@ asio::awaitable<http_response> api::get(std::string path) {
 asio::awaitable<std::vector<queue_info>> api::list(std::string path, std::string prefix) {
     co_await identify();
     const std::string paged_path =
-        fmt::format("{}&sort=name&use_regex=true&name={}&page_size={}&page=", path,
+        std::format("{}&sort=name&use_regex=true&name={}&page_size={}&page=", path,
                     percent_encoded("^" + quoted_for_pattern(prefix)), page_size);
     http_response response = co_await get(paged_path + "1");
     std::vector<queue_info> result;

@@ -8,9 +8,9 @@
 #include <taskwire/uri.hpp>
 
 #include <asio/ip/address.hpp>
-#include <fmt/format.h>
 
 #include <algorithm>
+#include <format>
 
 namespace taskwire::tools::management {
 
@@ -33,7 +33,7 @@ uri parse_url(std::string_view text, std::string& path) {
     text = text.substr(0, text.find('#'));
     const std::size_t query_at = std::min(text.find('?'), text.size());
     const std::string as_amqp =
-        fmt::format("amqp{}{}", text.substr(4, path_at - 4), text.substr(query_at));
+        std::format("amqp{}{}", text.substr(4, path_at - 4), text.substr(query_at));
     uri result;
     if (const uri_error fault = parse_uri(as_amqp, result))
         refuse(fault.message);
@@ -74,7 +74,7 @@ void check_broker_login(const uri& url, const endpoint& server, const connect_op
 
 std::string api_address::url() const {
     const endpoint& server = connection.endpoints.front();
-    return fmt::format("{}://{}{}", server.tls ? "https" : "http", to_string(server), path);
+    return std::format("{}://{}{}", server.tls ? "https" : "http", to_string(server), path);
 }
 
 void add_api_option(command_table& table, std::string& url) {

@@ -3,8 +3,7 @@
 #include <common/encoding/base64.hpp>
 #include <common/units/duration.hpp>
 
-#include <fmt/format.h>
-
+#include <format>
 #include <utility>
 
 namespace taskwire::tools::management {
@@ -35,7 +34,7 @@ std::string percent_encoded(std::string_view text) {
         if ((c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9'))
             result += c;
         else
-            result += fmt::format("%{:02X}", static_cast<unsigned char>(c));
+            result += std::format("%{:02X}", static_cast<unsigned char>(c));
     return result;
 }
 
@@ -47,7 +46,7 @@ http_request::http_request(const strand& executor, connect_options server,
     if (address.port == (address.tls ? 443 : 80)) // some proxies do not match "host:80"
         host.erase(host.rfind(':'));
     const proto::credentials& login = server_.protocol.credentials;
-    request_ = fmt::format("GET {} HTTP/1.1\r\nHost: {}\r\nUser-Agent: taskwire\r\n"
+    request_ = std::format("GET {} HTTP/1.1\r\nHost: {}\r\nUser-Agent: taskwire\r\n"
                            "Accept: application/json\r\nConnection: close\r\nAuthorization: Basic ",
                            target, host);
     append_base64(request_, login.user + ":" + login.password);
@@ -102,7 +101,7 @@ void http_request::on_read(std::error_code fault, std::size_t size) {
         return finish({fault, "cannot read the response"});
     received_size_ += size;
     if (received_size_ > response_size_max)
-        return finish({{}, fmt::format("the response exceeds {} MiB", response_size_max >> 20U)});
+        return finish({{}, std::format("the response exceeds {} MiB", response_size_max >> 20U)});
     const http_parser_settings callbacks = response_callbacks();
     http_parser_execute(&parser_, &callbacks, buffer_.data(), size); // a size of 0 signals EOF
     if (response_.status != 0)

@@ -4,9 +4,8 @@
 
 #include <taskwire/printable.hpp>
 
-#include <fmt/format.h>
-
 #include <algorithm>
+#include <format>
 #include <initializer_list>
 #include <regex>
 
@@ -130,8 +129,8 @@ std::string describe_setting(const std::string& key, const setting& entry,
                              const std::string& queue) {
     const std::string value = spell_value(key, entry);
     if (entry.source == nullptr)
-        return fmt::format("queue '{}' was declared with x-{} {}", queue, key, value);
-    return fmt::format("{}policy '{}' sets {} to {}", entry.source->is_operator ? "operator " : "",
+        return std::format("queue '{}' was declared with x-{} {}", queue, key, value);
+    return std::format("{}policy '{}' sets {} to {}", entry.source->is_operator ? "operator " : "",
                        printable(entry.source->name), key, value);
 }
 

@@ -2,11 +2,11 @@
 
 #include <common/cli/shell_word.hpp>
 #include <common/cli/suggested_command.hpp>
+#include <common/encoding/text.hpp>
 #include <queues/stats/status_text.hpp>
 
-#include <fmt/format.h>
-
 #include <algorithm>
+#include <format>
 #include <utility>
 
 namespace taskwire::tools::stats {
@@ -23,9 +23,9 @@ bool has_no_work(const queue_status& status) {
 std::string fingerprint_of(const std::vector<queue_status>& sample) {
     std::string result;
     for (const queue_status& queue : sample) {
-        result += fmt::format("\n{} {}", queue.failed.value_or(0), queue.retry_queues.size());
+        result += std::format("\n{} {}", queue.failed.value_or(0), queue.retry_queues.size());
         for (const worker_report& each : queue.workers)
-            result += fmt::format(" {} {}", each.id, each.done + each.retried + each.failed);
+            result += std::format(" {} {}", each.id, each.done + each.retried + each.failed);
     }
     return result;
 }
@@ -36,7 +36,7 @@ std::string why_uncertain(const queue_status& status) {
     if (status.problem)
         return status.problem->problem;
     if (!status.silent_workers || (!status.is_partial && (!status.waiting || !status.failed)))
-        return fmt::format("{}", fmt::join(status.notes, "; "));
+        return joined(status.notes, "; ");
     if (*status.silent_workers > 0)
         return count_of(*status.silent_workers, "worker") + " did not answer the roll call in time";
     if (const std::uint64_t others = status.other_consumers().value_or(0); others > 0)
@@ -53,10 +53,10 @@ std::string why_stalled(const queue_status& status) {
     if (status.ready.value_or(0) + status.waiting.value_or(0) == 0)
         return {};
     if (status.is_paused == true)
-        return fmt::format("'{}' is paused; waiting for: {}", status.queue,
+        return std::format("'{}' is paused; waiting for: {}", status.queue,
                            suggested_command("resume", shell_operands({status.queue})));
     if (status.workers.empty() && status.consumers == 0U && status.silent_workers.value_or(0) == 0)
-        return fmt::format("no worker is taking tasks from '{}'; waiting for one", status.queue);
+        return std::format("no worker is taking tasks from '{}'; waiting for one", status.queue);
     return {};
 }
 

@@ -2,9 +2,8 @@
 
 #include <queues/broker/queues.hpp>
 
-#include <fmt/format.h>
-
 #include <algorithm>
+#include <format>
 #include <utility>
 
 namespace taskwire::tools::stats {
@@ -110,7 +109,7 @@ roll_call_coverage roll_call_locator::coverage_of(const std::string& queue) cons
 }
 
 std::string describe_gap(const std::string& queue, roll_call_coverage coverage) {
-    return fmt::format("the node of '{}' {}, so the roll call may miss workers",
+    return std::format("the node of '{}' {}, so the roll call may miss workers",
                        roll_call_queue_of(queue),
                        coverage == roll_call_coverage::unknown ? "does not answer"
                                                                : "is down or has just returned");

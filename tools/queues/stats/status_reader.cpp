@@ -4,8 +4,6 @@
 #include <queues/broker/pause_marker.hpp>
 #include <queues/broker/related_queues.hpp>
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <iterator>
 #include <tuple>

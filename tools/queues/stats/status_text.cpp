@@ -4,9 +4,8 @@
 #include <common/units/duration.hpp>
 #include <common/units/number.hpp>
 
-#include <fmt/format.h>
-
 #include <algorithm>
+#include <format>
 
 namespace taskwire::tools::stats {
 
@@ -38,9 +37,9 @@ std::string spell_least(std::uint64_t known, bool is_exact) {
 }
 
 text_row row_of(const worker_report& worker) {
-    return {fmt::format("{}:{}", worker.host, worker.pid),
+    return {std::format("{}:{}", worker.host, worker.pid),
             worker.version,
-            fmt::format("{}/{}", worker.busy, worker.slots),
+            std::format("{}/{}", worker.busy, worker.slots),
             worker.oldest_tasks.empty() ? "-" : format_duration(worker.oldest_tasks.front().age),
             grouped(worker.done),
             grouped(worker.retried),
@@ -57,7 +56,7 @@ std::string spell_count(count number) {
 }
 
 std::string count_of(std::uint64_t number, std::string_view noun) {
-    return fmt::format("{} {}{}", grouped(number), noun, number == 1 ? "" : "s");
+    return std::format("{} {}{}", grouped(number), noun, number == 1 ? "" : "s");
 }
 
 std::vector<text_row> queue_rows(const std::vector<queue_status>& queues) {
@@ -96,11 +95,11 @@ std::vector<std::string> remarks_on(const queue_status& status) {
     std::vector<std::string> result;
     const auto add = [&](const std::string& text) { result.push_back(status.queue + ": " + text); };
     if (const std::uint64_t held = status.sum(&worker_report::prefetched); held > 0)
-        add(fmt::format("workers hold {} that they have not started", count_of(held, "more task")));
+        add(std::format("workers hold {} that they have not started", count_of(held, "more task")));
     if (const std::uint64_t silent = status.silent_workers.value_or(0); silent > 0)
-        add(fmt::format("{} did not answer in time", count_of(silent, "worker")));
+        add(std::format("{} did not answer in time", count_of(silent, "worker")));
     if (const std::uint64_t others = status.other_consumers().value_or(0); others > 0)
-        add(fmt::format("no answer accounts for {}, such as other clients or those of a dead "
+        add(std::format("no answer accounts for {}, such as other clients or those of a dead "
                         "node",
                         count_of(others, "consumer")));
     for (const std::string& each : status.notes)
@@ -112,7 +111,7 @@ std::string describe_unchecked(const std::vector<queue_status>& queues) {
     const auto first = std::ranges::find_if(queues, &queue_status::is_lower_bound);
     if (first == queues.end())
         return {};
-    return fmt::format("without a worker to ask, leases and {} retry delays were not checked; see "
+    return std::format("without a worker to ask, leases and {} retry delays were not checked; see "
                        "--retry and --api-url",
                        first->names == name_source::options ? "non-default" : "unusual");
 }
@@ -123,10 +122,10 @@ std::string describe_held_tasks(const queue_status& status) {
     const bool has_others = status.other_consumers() > 0U || status.silent_workers > 0U;
     if (running + unstarted == 0)
         return has_others
-                   ? fmt::format("consumers that did not answer may still hold tasks of '{}'",
+                   ? std::format("consumers that did not answer may still hold tasks of '{}'",
                                  status.queue)
                    : "";
-    return fmt::format("workers still hold {}{} of '{}': {} running, {} not started",
+    return std::format("workers still hold {}{} of '{}': {} running, {} not started",
                        has_others ? "at least " : "", count_of(running + unstarted, "task"),
                        status.queue, running, unstarted);
 }

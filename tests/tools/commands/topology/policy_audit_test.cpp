@@ -3,9 +3,9 @@
 #include <taskwire/detail/broker/broker_version.hpp>
 
 #include <doctest/doctest.h>
-#include <fmt/format.h>
 
 #include <array>
+#include <format>
 #include <fstream>
 
 namespace taskwire::tools::topology {
@@ -41,8 +41,8 @@ TEST_CASE("the manual has the table of policy rules") {
         for (const queue_role role : rule.roles)
             roles.append(roles.empty() ? "" : ", ")
                 .append(names.at(static_cast<std::size_t>(role)));
-        expected += fmt::format("| `{}` | {} | {} | {} |\n", rule.key, roles,
-                                fmt::format(fmt::runtime(rule.effect), "X"),
+        expected += std::format("| `{}` | {} | {} | {} |\n", rule.key, roles,
+                                std::vformat(rule.effect, std::make_format_args("X")),
                                 rule.level == rule_level::finding ? "**finding**" : "note");
     }
     std::ifstream page(TASKWIRE_POLICY_PAGE);

@@ -6,9 +6,8 @@
 #include <queues/broker/queues.hpp>
 #include <queues/broker/related_queues.hpp>
 
-#include <fmt/format.h>
-
 #include <algorithm>
+#include <format>
 #include <vector>
 
 namespace taskwire::tools::worker {
@@ -59,7 +58,7 @@ asio::awaitable<std::optional<advice>> check_write_permission(connections& pool,
     if (refusal.empty())
         co_return std::nullopt;
     advice flaw = advise(reply_code::access_refused, refusal, queue.context);
-    flaw.problem += fmt::format(
+    flaw.problem += std::format(
         ", so the worker could only requeue a failed task, until quorum queue '{}' drops it",
         queue.name);
     co_return flaw;
@@ -77,7 +76,7 @@ asio::awaitable<std::optional<advice>> find_flaw(connections& over, const work_q
         kind = co_await check_for_stream(on, queue.name, must_be_readable);
     if (kind == queue_kind::stream)
         co_return advice{
-            fmt::format("'{}' is a stream, which would deliver every task to every worker",
+            std::format("'{}' is a stream, which would deliver every task to every worker",
                         queue.name),
             "tasks need a quorum or a classic queue", exit_code::configuration};
     if (needs_write_permission(options)) {
@@ -94,7 +93,7 @@ asio::awaitable<std::optional<advice>> find_flaw(connections& over, const work_q
     if (has_failed_queue)
         co_return std::nullopt;
     co_return advice{
-        fmt::format("queue '{}', for tasks that fail, does not exist", queue.failed),
+        std::format("queue '{}', for tasks that fail, does not exist", queue.failed),
         "remove --must-exist to have it created, or choose another with --failed-queue",
         exit_code::configuration};
 }
@@ -108,7 +107,7 @@ bool would_hide_tasks(const std::string& queue, const table& arguments,
     if (!is_timer_queue(queue) || !target || target->as_string() != owner)
         return false;
     const auto is_its_time = [&queue](std::chrono::milliseconds time) {
-        return queue.ends_with(fmt::format(".{}", time.count()));
+        return queue.ends_with(std::format(".{}", time.count()));
     };
     return options.runs_commands() || std::ranges::any_of(delay_queue_times(), is_its_time);
 }
@@ -153,7 +152,7 @@ asio::awaitable<setup_result> set_up(connections& over, work_queue& queue,
                                      is_timer_queue(queue.name));
         if (would_hide_tasks(queue.name, found.arguments, options))
             co_return advice{
-                fmt::format("'{}' holds the waiting tasks of '{}', and a worker could hide them",
+                std::format("'{}' holds the waiting tasks of '{}', and a worker could hide them",
                             queue.name, owner_of(queue.name)),
                 "taskwire move --retries runs retries now, and taskwire cancel takes tasks out",
                 exit_code::configuration};

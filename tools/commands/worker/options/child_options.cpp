@@ -4,7 +4,7 @@
 #include <common/cli/takes.hpp>
 #include <common/units/size.hpp>
 
-#include <fmt/format.h>
+#include <format>
 
 namespace taskwire::tools::worker {
 
@@ -14,7 +14,7 @@ std::string parse_child_size(const std::string& text, std::uint64_t& out) {
     constexpr std::uint64_t size_min = std::uint64_t{1} << 20U;
     const std::string fault = parse_size(text, out);
     return fault.empty() && out < size_min
-               ? fmt::format("'{}' is less than 1M; give a size with a unit, such as 500M", text)
+               ? std::format("'{}' is less than 1M; give a size with a unit, such as 500M", text)
                : fault;
 }
 
@@ -44,7 +44,7 @@ void check_child_options(const command_line& line, const worker_options& options
     if (!options.stays_open) {
         for (const char* each : {"--start-timeout", "--child-max-tasks", "--child-max-memory"})
             if (line.typed.contains(each))
-                throw usage_error(fmt::format("{} needs --stay-open", each));
+                throw usage_error(std::format("{} needs --stay-open", each));
         if (options.writes_json && options.runs_commands())
             throw usage_error("--jsonl needs --to-stdout or --stay-open; see also --log-format");
         return;
@@ -61,11 +61,11 @@ void check_child_options(const command_line& line, const worker_options& options
         throw usage_error("--final-newline cannot be combined with --stay-open, whose requests "
                           "already end in a newline");
     if (const auto found = find_task_placeholder(options.command, options.body_placeholder))
-        throw usage_error(fmt::format("{0} cannot be used with --stay-open: the child reads its "
+        throw usage_error(std::format("{0} cannot be used with --stay-open: the child reads its "
                                       "tasks from stdin. If {0} is meant for COMMAND, add -I ''",
                                       *found));
     if (line.given.contains("--prefetch") && options.prefetch_count < options.jobs)
-        throw usage_error(fmt::format("--prefetch includes the running tasks, so it must be at "
+        throw usage_error(std::format("--prefetch includes the running tasks, so it must be at "
                                       "least --jobs ({})",
                                       options.jobs));
 }

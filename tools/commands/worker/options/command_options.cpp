@@ -3,11 +3,11 @@
 #include <commands/worker/options/placeholder_checks.hpp>
 #include <commands/worker/runners/substitution.hpp>
 #include <common/cli/shell_word.hpp>
+#include <common/encoding/text.hpp>
 #include <common/process/shell.hpp>
 
-#include <fmt/format.h>
-
 #include <algorithm>
+#include <format>
 #include <sstream>
 
 namespace taskwire::tools::worker {
@@ -24,12 +24,12 @@ constexpr std::string_view distinctive_options =
 
 [[noreturn]] void refuse_missing_command(const worker_options& options) {
     const std::string& config = options.shared.config;
-    throw usage_error(fmt::format(
+    throw usage_error(std::format(
         "a command is required: {}. To print the bodies instead, add --to-stdout; a pipe loses "
         "them if its reader dies",
         config.empty()
             ? "give COMMAND after the queue, or --shell LINE"
-            : fmt::format("add `shell = LINE` to {}, before the first section or under [worker]",
+            : std::format("add `shell = LINE` to {}, before the first section or under [worker]",
                           config)));
 }
 
@@ -85,7 +85,7 @@ void choose_stdin(const raw_options& raw, worker_options& options) {
         options.input = stdin_source::empty;
     if (raw.wants_stdin || options.runner() != runner_kind::process)
         return;
-    const std::string text = fmt::format("{}", fmt::join(options.command, " "));
+    const std::string text = joined(options.command, " ");
     if (raw.wants_no_stdin) {
         if (options.batch_size && !wants_file(options.command, options.body_placeholder))
             throw usage_error(
@@ -124,7 +124,7 @@ void refuse_late_options(const std::vector<std::string>& arguments, const comman
     if (late.empty())
         return;
     command.insert(command.end(), word, arguments.end());
-    throw usage_error(fmt::format("{} comes after COMMAND, so '{}' would get it. If that is "
+    throw usage_error(std::format("{} comes after COMMAND, so '{}' would get it. If that is "
                                   "intended, put -- before COMMAND. Otherwise write: {} {}",
                                   late.front(), options.command.front(), shell_words(late),
                                   shell_words(command)));
@@ -144,7 +144,7 @@ void complete_command(const raw_options& raw, const command_line& line, worker_o
         check_shell_placeholders(raw.shell_line, options, is_replace_given);
         use_shell(raw.shell_line, options);
     } else if (has_shell_line) {
-        throw usage_error(fmt::format("unexpected argument '{}'; --shell already gives the command",
+        throw usage_error(std::format("unexpected argument '{}'; --shell already gives the command",
                                       options.command.front()));
     } else if (options.command.front().empty()) {
         throw usage_error("COMMAND is empty");

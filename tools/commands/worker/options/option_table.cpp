@@ -4,13 +4,13 @@
 #include <commands/worker/options/help_text.hpp>
 #include <commands/worker/options/result_options.hpp>
 #include <common/cli/takes.hpp>
+#include <common/encoding/text.hpp>
 #include <common/units/duration.hpp>
 #include <common/units/size.hpp>
 #include <queues/broker/retry_delays.hpp>
 
-#include <fmt/format.h>
-
 #include <algorithm>
+#include <format>
 #include <string_view>
 
 #include <sched.h>
@@ -54,13 +54,12 @@ std::string parse_percent(std::string_view text, unsigned& out) {
 }
 
 option_value takes_statuses(scheduling::exit_statuses& out) {
-    std::vector<std::size_t> defaults;
+    std::vector<std::string> defaults;
     for (std::size_t each = 0; each < out.size(); ++each)
         if (out[each])
-            defaults.push_back(each);
+            defaults.push_back(std::to_string(each));
     return takes::parsed("LIST", out, parse_exit_statuses,
-                         out.none() ? "none" : fmt::format("{}", fmt::join(defaults, ",")),
-                         {"none"});
+                         out.none() ? "none" : joined(defaults, ","), {"none"});
 }
 
 option_group task_options(worker_options& out, raw_options& raw) {
@@ -138,7 +137,7 @@ option_group retry_options(worker_options& out, raw_options& raw) {
               "If --retry allows fewer attempts, that limit applies."},
              {"--jitter",
               takes::parsed("PERCENT", rules.jitter_percent, parse_percent,
-                            fmt::format("{}%", rules.jitter_percent)),
+                            std::format("{}%", rules.jitter_percent)),
               "Shorten retry delays by up to PERCENT",
               "This keeps failed tasks from all returning at once."},
              {"--fail-codes", takes_statuses(rules.final_statuses),
@@ -251,7 +250,7 @@ std::string parse_exit_statuses(const std::string& text, scheduling::exit_status
     while (text != "none") {
         const std::size_t comma = std::min(rest.find(','), rest.size());
         if (!parse_status_range(rest.substr(0, comma), found).empty()) {
-            return fmt::format("'{}' is not a list of exit statuses such as 1,3,70-79, nor none",
+            return std::format("'{}' is not a list of exit statuses such as 1,3,70-79, nor none",
                                text);
         }
         if (comma == rest.size())

@@ -7,9 +7,8 @@
 #include <common/cli/usage_error.hpp>
 #include <common/process/shell.hpp>
 
-#include <fmt/format.h>
-
 #include <algorithm>
+#include <format>
 #include <span>
 
 namespace taskwire::tools::worker {
@@ -112,7 +111,7 @@ std::string corrected_line(std::string_view line, const equivalents& replacement
 [[noreturn]] void refuse_unreplaced(const std::string& problem, const std::string& remedy,
                                     const worker_options& options) {
     const bool is_shell_line = options.command.empty();
-    throw usage_error(fmt::format(
+    throw usage_error(std::format(
         "{}. If it is meant as text, add -I {}. Otherwise {}", problem, is_shell_line ? "''" : "{}",
         options.stays_open ? "read tasks from stdin, and the slot from $TASK_SLOT" : remedy));
 }
@@ -120,14 +119,14 @@ std::string corrected_line(std::string_view line, const equivalents& replacement
 void refuse_unread_fields(std::string_view text, equivalents fields,
                           const worker_options& options) {
     for (const std::string_view variable : find_required_variables(text))
-        fields.push_back({fmt::format("${}", variable), ""});
+        fields.push_back({std::format("${}", variable), ""});
     if (!options.reads_fields && !fields.empty())
         refuse_unreplaced(fields.front().placeholder + " needs --fields",
                           "add --fields before the command", options);
 }
 
 std::string offer(const std::string& command, bool has_body) {
-    return fmt::format("write this{}: {}",
+    return std::format("write this{}: {}",
                        has_body ? ", and add -- if a body can start with a dash" : "", command);
 }
 
@@ -151,7 +150,7 @@ equivalents task_text_in(const std::string& argument, const std::string& body_ex
 void refuse_text_in_shell_line(std::size_t position, const worker_options& options) {
     std::vector<std::string> command = options.command;
     command.resize(std::max(command.size(), position + 2), "sh"); // the line's $0
-    const std::string parameter = fmt::format("${{{}}}", command.size() - position - 1);
+    const std::string parameter = std::format("${{{}}}", command.size() - position - 1);
     const equivalents found = task_text_in(command[position], parameter, options);
     if (found.empty())
         return;
@@ -161,12 +160,12 @@ void refuse_text_in_shell_line(std::size_t position, const worker_options& optio
     if (has_body)
         command.push_back(options.body_placeholder);
     const std::string& placeholder = found.back().placeholder;
-    throw usage_error(fmt::format(
+    throw usage_error(std::format(
         "{} cannot be part of a shell line, because a task could inject code. If it is meant as "
         "text, {}. Otherwise {}",
         placeholder, text_remedy(placeholder, options),
         is_correctable ? offer(shell_words(command), has_body)
-                       : fmt::format(R"(pass it as an argument, as in sh -c 'job -- "$1"' sh {})",
+                       : std::format(R"(pass it as an argument, as in sh -c 'job -- "$1"' sh {})",
                                      placeholder)));
 }
 
@@ -178,7 +177,7 @@ void refuse_body_as_shell_name(std::size_t position, const worker_options& optio
         !passes_body({"sh", command[position + 1]}, options.body_placeholder))
         return;
     command.insert(command.begin() + static_cast<std::ptrdiff_t>(position) + 1, "sh");
-    throw usage_error(fmt::format("{} would be the shell's $0, which the line does not use; {}",
+    throw usage_error(std::format("{} would be the shell's $0, which the line does not use; {}",
                                   command[position + 2], offer(shell_words(command), false)));
 }
 
@@ -187,7 +186,7 @@ void refuse_braces_of_find(const std::vector<std::string>& command) {
     const auto action = std::ranges::find_if(
         command, [](const std::string& each) { return each == "-exec" || each == "-execdir"; });
     if (std::find(action, command.end(), "{}") != command.end())
-        throw usage_error(fmt::format("the {{}} after {} would be replaced with the body; add -I "
+        throw usage_error(std::format("the {{}} after {} would be replaced with the body; add -I "
                                       "@@, and write @@ for the body",
                                       *action));
 }
@@ -198,7 +197,7 @@ void refuse_text_after_c(const std::string& argument, const worker_options& opti
     const equivalents found = task_text_in(argument, "", options);
     if (!found.empty() &&
         corrected_line(argument, found).find_first_of(" \t\n") != std::string::npos)
-        throw usage_error(fmt::format(
+        throw usage_error(std::format(
             "{0} cannot be part of the argument after -c, because a task could inject code; pass "
             "it on stdin, or as an argument of its own. If that argument is not code, move -c or "
             "write its long name. If {0} is meant as text, {1}",
@@ -213,7 +212,7 @@ void refuse_text_in_inline_code(const worker_options& options) {
         const equivalents found =
             task_text_in(code.is_remote ? ' ' + argument : argument, "", options);
         if (!found.empty())
-            throw usage_error(fmt::format(
+            throw usage_error(std::format(
                 "{0} cannot be part of the code that {1} runs, because a task could inject code; "
                 "{2}. If every task is safe as code, add -I {{}}. If {0} is meant as text, {3}",
                 found.back().placeholder, code.program,
@@ -247,10 +246,10 @@ void check_shell_placeholders(const std::string& line, const worker_options& opt
     const bool has_body = corrected.contains("${body");
     const bool lacks_fields = !options.reads_fields && !find_required_variables(corrected).empty();
     if (!can_correct(line))
-        corrected = fmt::format(R"(… "{}" …)", found.front().expansion);
+        corrected = std::format(R"(… "{}" …)", found.front().expansion);
     const std::string command =
-        fmt::format("{}--shell {}", lacks_fields ? "--fields " : "",
-                    shell_word(fmt::format("{}{}", has_body ? body_assignment : "", corrected)));
+        std::format("{}--shell {}", lacks_fields ? "--fields " : "",
+                    shell_word(std::format("{}{}", has_body ? body_assignment : "", corrected)));
     refuse_unreplaced(found.front().placeholder + " is not replaced in --shell",
                       offer(command, has_body), options);
 }
@@ -274,8 +273,8 @@ void check_command_placeholders(const worker_options& options, bool is_replace_g
         refuse_unread_fields(argument, fields_in(argument), options);
         for (const equivalent& each : parallel_placeholders_in(argument))
             refuse_unreplaced(
-                fmt::format("GNU parallel's {} is not replaced", each.placeholder),
-                fmt::format(R"(write "{}" in --shell '{}LINE')", each.expansion, body_assignment),
+                std::format("GNU parallel's {} is not replaced", each.placeholder),
+                std::format(R"(write "{}" in --shell '{}LINE')", each.expansion, body_assignment),
                 options);
     }
 }

@@ -4,7 +4,7 @@
 #include <common/units/size.hpp>
 #include <queues/broker/work_queue_name.hpp>
 
-#include <fmt/format.h>
+#include <format>
 
 namespace taskwire::tools::worker {
 
@@ -16,7 +16,7 @@ void check_fields(const worker_options& options) {
             "--fields cannot be combined with --stay-open, whose child reads each body itself");
     for (const std::string& each : options.command)
         if (each.starts_with("{.") && !each.contains('}'))
-            throw usage_error(fmt::format(
+            throw usage_error(std::format(
                 "'{}' lacks its closing brace; put a name with spaces in quotes", each));
 }
 
@@ -71,11 +71,11 @@ void check_result_options(const command_line& line, const worker_options& option
         return;
     const char* const name = chains ? "--then" : options.replies ? "--reply" : "--fields";
     if (!options.runs_commands())
-        throw usage_error(fmt::format("{} needs a COMMAND or --shell{}", name,
+        throw usage_error(std::format("{} needs a COMMAND or --shell{}", name,
                                       chains ? "; see also taskwire move" : ""));
     if (options.batch_size)
         throw usage_error(
-            fmt::format("{} works on single tasks, so it cannot be combined with --batch", name));
+            std::format("{} works on single tasks, so it cannot be combined with --batch", name));
     if (chains && !options.shared.must_exist)
         check_work_queue_name(options.next_queue);
     if (options.reads_fields)

@@ -7,10 +7,9 @@
 #include <common/task_format/limit_queues.hpp>
 #include <common/units/rate.hpp>
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <charconv>
+#include <format>
 #include <random>
 #include <string_view>
 
@@ -34,7 +33,7 @@ std::string parse_shared_rate(const std::string& text, typed_rate& rate) {
     if (std::string fault = read_rate(text, rate); !fault.empty())
         return fault;
     if (rate.interval() < shared_interval_min)
-        return fmt::format("'{}' is more than 1000/s; give each worker a --rate instead", text);
+        return std::format("'{}' is more than 1000/s; give each worker a --rate instead", text);
     return "";
 }
 
@@ -78,7 +77,7 @@ queue_choice parse_queue(const std::string& text) {
         return {unescape_commas(text)};
     std::uint64_t weight = 0;
     if (!parse_number(text.substr(colon + 1), {1, job_count_max}, weight).empty()) {
-        throw usage_error(fmt::format("--queue {0}: a weight is 1 to {1}; if that is the whole "
+        throw usage_error(std::format("--queue {0}: a weight is 1 to {1}; if that is the whole "
                                       "name, write {0}:1",
                                       text, job_count_max));
     }
@@ -91,7 +90,7 @@ std::uint32_t add_queue(const std::string& text, worker_options& out) {
     if (const std::string fault = fault_of_name(next.name); !fault.empty())
         throw usage_error("--queue " + fault);
     if (std::ranges::count(out.queues, next.name, &queue_choice::name) > 0)
-        throw usage_error(fmt::format("--queue {} is given twice", next.name));
+        throw usage_error(std::format("--queue {} is given twice", next.name));
     if (out.is_strict && next.weight > 1)
         throw usage_error("--strict uses the order of the queues; remove their weights");
     return out.queues.emplace_back(next).weight;
@@ -104,7 +103,7 @@ void refuse_weight_after_comma(const std::vector<std::string>& items) {
     };
     for (std::size_t at = 1; at < items.size(); ++at) {
         if (is_number(items[at]) && !is_number(items[at - 1])) {
-            throw usage_error(fmt::format("--queue {0},{1}: write {2}:{1} for a weight, or "
+            throw usage_error(std::format("--queue {0},{1}: write {2}:{1} for a weight, or "
                                           "{0},{1}:1 for a queue named {1}",
                                           items[at - 1], items[at],
                                           parse_queue(items[at - 1]).name));
@@ -121,7 +120,7 @@ void check_batch(const worker_options& options) {
         for (const std::string& each : {options.body_placeholder, std::string("{id}")})
             if (has_placeholder(argument, each))
                 throw usage_error(
-                    fmt::format("{0} cannot be used with --batch: the bodies are on stdin, or in "
+                    std::format("{0} cannot be used with --batch: the bodies are on stdin, or in "
                                 "{{file}}. If {0} is meant for COMMAND, add -I ''",
                                 each));
     }
@@ -132,9 +131,9 @@ scheduling::permit_limit plan_shared_rate(const typed_rate& rate, std::uint64_t 
     if (burst == 1)
         return scheduling::permits_for_rate(rate.count, rate.span);
     const std::string setting =
-        fmt::format("--shared-burst {} with --shared-rate {}", burst, options.shared_rate_text);
+        std::format("--shared-burst {} with --shared-rate {}", burst, options.shared_rate_text);
     if (burst > rate.count)
-        throw usage_error(fmt::format(
+        throw usage_error(std::format(
             "{} would exceed the rate; lower the burst, or give the rate for a longer TIME",
             setting));
     if (rate.span / (rate.count / burst) > record_lifetime_max)
@@ -147,7 +146,7 @@ scheduling::permit_limit plan_shared_rate(const typed_rate& rate, std::uint64_t 
     const std::uint64_t unused = rate.count % burst;
     if (unused * 100 > rate.count * 3) {
         options.shared.warnings.push_back(
-            fmt::format("{0} uses only {1} of the {2} starts; choose a burst that divides {2}",
+            std::format("{0} uses only {1} of the {2} starts; choose a burst that divides {2}",
                         setting, rate.count - unused, rate.count));
     }
     return limit;
@@ -288,7 +287,7 @@ void read_operands(const std::vector<std::string>& arguments, const command_line
 
 void complete_scheduling(const raw_scheduling& raw, worker_options& options) {
     if (options.runs_commands() && options.jobs > job_count_max) {
-        throw usage_error(fmt::format("the weights add up to {} slots, and the limit is {}; lower "
+        throw usage_error(std::format("the weights add up to {} slots, and the limit is {}; lower "
                                       "them, or give --jobs",
                                       options.jobs, job_count_max));
     }

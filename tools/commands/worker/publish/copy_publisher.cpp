@@ -7,8 +7,7 @@
 #include <queues/broker/queues.hpp>
 #include <queues/browse/dead_letters.hpp>
 
-#include <fmt/format.h>
-
+#include <format>
 #include <utility>
 
 namespace taskwire::tools::worker {
@@ -131,9 +130,9 @@ publish_result copy_publisher::judge(const target& where, const publish_outcome&
         if (result != publish_result::failed)
             return result;
     }
-    tell(where, fmt::format("{} ({})", to_string(outcome.what()), outcome.text()));
+    tell(where, std::format("{} ({})", to_string(outcome.what()), outcome.text()));
     if (outcome.what() == publish_outcome::kind::nacked && where.to == place::failed_queue)
-        say_.warning_once(fmt::format(
+        say_.warning_once(std::format(
             "'{}' may have reached a max-length; if taskwire failed "
             "lists fewer tasks, the rest have expired under a "
             "message-ttl and are hidden; to free the queue within three "
@@ -148,15 +147,15 @@ publish_result copy_publisher::judge(const target& where, const publish_outcome&
 /// Even the smallest copy does not fit into a frame, so trying again would block the slot forever.
 publish_result copy_publisher::judge_oversized(const target& where) {
     if (where.retry_in) { // without its count of attempts the task would be retried forever
-        say_.warning_once(fmt::format("a task's headers leave no room to count its attempts; it is "
+        say_.warning_once(std::format("a task's headers leave no room to count its attempts; it is "
                                       "moved to {} without a retry",
                                       queues_.failed));
         return publish_result::no_retry_queue;
     }
     return refuse(
-        {fmt::format("cannot move a task to {}: its headers are larger than an AMQP frame",
+        {std::format("cannot move a task to {}: its headers are larger than an AMQP frame",
                      queue_of(where)),
-         fmt::format("the task stays in '{}'; raise frame_max in the broker and in the "
+         std::format("the task stays in '{}'; raise frame_max in the broker and in the "
                      "URL (?frame_max=BYTES), or remove the task",
                      queues_.work),
          exit_code::configuration});
@@ -180,7 +179,7 @@ publish_result copy_publisher::judge_return(const target& where) {
     if (!where.failure) // a delayed task must not go to the failed queue instead
         return why.code == exit_code::no_permission ? refuse(why) : publish_result::failed;
     if (!std::exchange(has_told_of_rungs_, true))
-        say_.warning(fmt::format("failed tasks cannot be retried, and go straight to {}: {}{}{}",
+        say_.warning(std::format("failed tasks cannot be retried, and go straight to {}: {}{}{}",
                                  queues_.failed, why.problem, why.remedy.empty() ? "" : "; ",
                                  why.remedy));
     return publish_result::no_retry_queue;
@@ -205,7 +204,7 @@ asio::awaitable<bool> copy_publisher::declare_once(target where) {
         co_return true;
     if (!queues_.may_create) {
         if (where.to == place::retry_queue)
-            refused_.insert_or_assign(queue, advice{fmt::format("queue '{}' does not exist", queue),
+            refused_.insert_or_assign(queue, advice{std::format("queue '{}' does not exist", queue),
                                                     "remove --must-exist to have it created",
                                                     exit_code::configuration});
         co_return true;
@@ -241,7 +240,7 @@ asio::awaitable<std::string> copy_publisher::declare_rung(std::chrono::milliseco
             throw;
         advice refusal = advise(fault, context(is_forbidden ? queue : queues_.work));
         if (is_forbidden)
-            refusal.remedy = fmt::format(
+            refusal.remedy = std::format(
                 "an administrator can declare it: see {}",
                 suggested_command("topology", "--print ctl " + shell_operands({queues_.work})));
         refused_.insert_or_assign(queue, refusal);
@@ -255,10 +254,10 @@ void copy_publisher::tell(const target& where, const std::string& problem) {
     const std::string queue = queue_of(where);
     say_.warning(
         where.to == place::work_queue
-            ? fmt::format("cannot put tasks at the end of '{}': {}; requeueing them, "
+            ? std::format("cannot put tasks at the end of '{}': {}; requeueing them, "
                           "which the broker may count as failed deliveries",
                           queue, problem)
-            : fmt::format("cannot move a task to {} yet: {}; trying again", queue, problem));
+            : std::format("cannot move a task to {} yet: {}; trying again", queue, problem));
 }
 
 } // namespace taskwire::tools::worker

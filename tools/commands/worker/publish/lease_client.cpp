@@ -4,8 +4,7 @@
 #include <common/task_format/format.hpp>
 #include <queues/broker/queues.hpp>
 
-#include <fmt/format.h>
-
+#include <format>
 #include <functional>
 #include <utility>
 
@@ -68,7 +67,7 @@ asio::awaitable<bool> lease_client::publish(const scheduling::action::lease& ste
     copy.note_delay(step.copy.delay);
     const auto outcome = co_await by_.publish(step.queue, copy.message(), task.body());
     if (!outcome.confirmed())
-        tell(step.queue, fmt::format("{} ({})", to_string(outcome.what()), outcome.text()));
+        tell(step.queue, std::format("{} ({})", to_string(outcome.what()), outcome.text()));
     co_return outcome.confirmed();
 }
 
@@ -94,7 +93,7 @@ asio::awaitable<std::optional<error>> lease_client::remove(std::string queue) {
 }
 
 void lease_client::tell(const std::string& queue, const std::string& problem) {
-    say_.detail(fmt::format("cannot hold a long task in '{}': {}", queue, problem));
+    say_.detail(std::format("cannot hold a long task in '{}': {}", queue, problem));
 }
 
 } // namespace taskwire::tools::worker

@@ -7,9 +7,8 @@
 #include <common/units/duration.hpp>
 #include <queues/broker/queues.hpp>
 
-#include <fmt/format.h>
-
 #include <chrono>
+#include <format>
 #include <utility>
 
 namespace taskwire::tools::worker {
@@ -114,7 +113,7 @@ result_publisher::check_reply_queue(std::string queue, bool was_returned,
     if (verdict == refused_reply::fail)
         co_return publish_result::undeliverable;
     if (verdict == refused_reply::discard) {
-        std::string text = fmt::format(
+        std::string text = std::format(
             "'{}' still refuses replies; discarding those whose calls have timed out", queue);
         if (text != warning_)
             log_.warning(warning_ = std::move(text));
@@ -146,7 +145,7 @@ result_publisher::check_reply_queue(std::string queue, bool was_returned,
     if (missing_reply_queues_.size() == missing_queue_count_max)
         missing_reply_queues_.clear();
     if (missing_reply_queues_.insert(queue).second)
-        log_.detail(fmt::format("there is no queue '{}', so its replies are discarded", queue));
+        log_.detail(std::format("there is no queue '{}', so its replies are discarded", queue));
     co_return publish_result::confirmed;
 }
 
@@ -162,11 +161,11 @@ asio::awaitable<void> result_publisher::check_availability(std::string queue) {
         is_available = counts.ready > 0 || counts.consumers > 0;
     } catch (const error& fault) {
         if (is_away(fault))
-            log_.warning(fmt::format("the reply queue '{}' is unavailable; its tasks keep their "
+            log_.warning(std::format("the reply queue '{}' is unavailable; its tasks keep their "
                                      "slots for up to {} in all (--reply-timeout)",
                                      queue, spell_duration(options_.reply_timeout.unavailable)));
         else
-            log_.detail(fmt::format("cannot check '{}': {}", queue, fault.what()));
+            log_.detail(std::format("cannot check '{}': {}", queue, fault.what()));
     }
     failing_.on_checked(queue, is_available);
 }
@@ -256,7 +255,7 @@ asio::awaitable<bool> result_publisher::ensure_next_queue() {
 
 void result_publisher::warn(const std::string& queue, const std::string& problem) {
     std::string text =
-        fmt::format("cannot publish a result to '{}': {}; trying again", queue, problem);
+        std::format("cannot publish a result to '{}': {}; trying again", queue, problem);
     if (text != warning_)
         log_.warning(warning_ = std::move(text));
 }

@@ -3,9 +3,8 @@
 #include <queues/broker/advice.hpp>
 #include <queues/broker/related_queues.hpp>
 
-#include <fmt/format.h>
-
 #include <algorithm>
+#include <format>
 #include <utility>
 
 namespace taskwire::tools::worker {
@@ -88,7 +87,7 @@ asio::awaitable<std::optional<std::uint32_t>> retry_monitor::count(retry_queue& 
     const queue_answer answer = co_await counter_.survey(which.name, demand);
     if (const auto* none = std::get_if<no_count>(&answer)) {
         if (++which.failure_count == 2 && !counter_.lacks_connection()) {
-            log_.warning(fmt::format("cannot check whether tasks are waiting in '{}': {}",
+            log_.warning(std::format("cannot check whether tasks are waiting in '{}': {}",
                                      which.name, none->why));
         }
         co_return std::nullopt;
@@ -133,9 +132,9 @@ void retry_monitor::on_missing(const std::string& name) {
     if (count == 0)
         return;
     has_lost_tasks_ = true;
-    log_.error(fmt::format("{} that waited in '{}' {} lost: that queue was deleted, by a user or "
+    log_.error(std::format("{} that waited in '{}' {} lost: that queue was deleted, by a user or "
                            "by a policy with 'expires'",
-                           count == 1 ? "a task" : fmt::format("{} tasks", count), which.name,
+                           count == 1 ? "a task" : std::format("{} tasks", count), which.name,
                            count == 1 ? "is" : "are"),
                "this policy keeps it from expiring: " + policy_);
 }
@@ -164,7 +163,7 @@ retry_monitor::count_all(std::vector<std::string> names) {
             co_return std::nullopt;
         if (total == 0 && *found > 0 && each.time >= long_wait)
             log_.warning_once(
-                fmt::format("the queue is empty; waiting for the delayed tasks and retries in "
+                std::format("the queue is empty; waiting for the delayed tasks and retries in "
                             "'{}'; --exit-when-idle would not wait for them",
                             each.name));
         total += *found;
@@ -205,7 +204,7 @@ asio::awaitable<void> retry_monitor::check() {
             if (!each.is_missing && !(is_stopped() && each.due_times.empty()))
                 co_await count(each, proof::without_consumers);
     } catch (const error& refusal) {
-        log_.detail(fmt::format("cannot check the retry queues: {}", refusal.what()));
+        log_.detail(std::format("cannot check the retry queues: {}", refusal.what()));
         is_forbidden_ = true;
     }
 }

@@ -1,13 +1,14 @@
 #include <commands/worker/report/event_text.hpp>
 
+#include <common/encoding/text.hpp>
 #include <common/units/duration.hpp>
-
-#include <fmt/format.h>
 
 #include <algorithm>
 #include <array>
 #include <cstddef>
 #include <cstring>
+#include <format>
+#include <span>
 #include <string_view>
 #include <variant>
 
@@ -21,24 +22,24 @@ constexpr std::size_t named_task_count_max = 5;
 
 std::string name_of(int signal) {
     const char* const name = ::sigabbrev_np(signal);
-    return name != nullptr ? name : fmt::format("signal {}", signal);
+    return name != nullptr ? name : std::format("signal {}", signal);
 }
 
 std::string from_queue(const event_context& where) {
-    return where.queue.empty() ? "" : fmt::format(" from '{}'", where.queue);
+    return where.queue.empty() ? "" : std::format(" from '{}'", where.queue);
 }
 
 std::string about_task(const scheduling::task_event& what) {
-    return what.task_id.empty() ? what.error : fmt::format("task {}: {}", what.task_id, what.error);
+    return what.task_id.empty() ? what.error : std::format("task {}: {}", what.task_id, what.error);
 }
 
 std::string about_failure(const scheduling::task_event& what) {
-    return fmt::format("task {} failed: {}", what.task_id, what.error);
+    return std::format("task {} failed: {}", what.task_id, what.error);
 }
 
 event_line describe_long_run(const scheduling::task_event& what, const event_context& where) {
     const std::string problem =
-        fmt::format("task {} has run for {}; the broker takes it back {} after its delivery",
+        std::format("task {} has run for {}; the broker takes it back {} after its delivery",
                     what.task_id, format_duration(what.time), format_duration(where.ack_deadline));
     return {event_level::warning,
             problem + (what.kind == kind::leased
@@ -58,36 +59,36 @@ event_line describe(const scheduling::task_event& what, const event_context& whe
     case kind::command_unusable: // the worker ends, and says why
         return {};
     case kind::begun:
-        return {detail, fmt::format("task {}: attempt {}", what.task_id, what.attempt)};
+        return {detail, std::format("task {}: attempt {}", what.task_id, what.attempt)};
     case kind::noticed:
         return {warning, about_task(what)};
     case kind::taken_back:
         return {error, about_task(what)};
     case kind::not_started:
-        return {warning, fmt::format("task {}: {}; trying again in {}", what.task_id, what.error,
+        return {warning, std::format("task {}: {}; trying again in {}", what.task_id, what.error,
                                      format_duration(what.time))};
     case kind::ended_with_worker:
         return {info,
-                fmt::format(
+                std::format(
                     "task {}: {}, which also stopped the worker; returning the task to the queue",
                     what.task_id, what.error)};
     case kind::result_not_sent:
         return {
             warning,
-            fmt::format("task {}: the broker has not confirmed its result, so the task is requeued",
+            std::format("task {}: the broker has not confirmed its result, so the task is requeued",
                         what.task_id)};
     case kind::stop_asked:
-        return {info, fmt::format("stopping: task {} {}", what.task_id, what.error)};
+        return {info, std::format("stopping: task {} {}", what.task_id, what.error)};
     case kind::delayed:
-        return {detail, fmt::format("task {} is not due; it waits for {}", what.task_id,
+        return {detail, std::format("task {} is not due; it waits for {}", what.task_id,
                                     format_duration(what.time))};
     case kind::retried:
-        return {warning, fmt::format("{}; attempt {} in {}", about_failure(what), what.count,
+        return {warning, std::format("{}; attempt {} in {}", about_failure(what), what.count,
                                      format_duration(what.time))};
     case kind::kept:
-        return {error, fmt::format("{}; moved to {}", about_failure(what), where.failed_queue)};
+        return {error, std::format("{}; moved to {}", about_failure(what), where.failed_queue)};
     case kind::batch_failed:
-        return {warning, fmt::format("a batch of {} tasks failed: {}; running them one by one",
+        return {warning, std::format("a batch of {} tasks failed: {}; running them one by one",
                                      what.count, what.error)};
     case kind::dropped:
         return {error, about_failure(what) + "; dropped"};
@@ -96,55 +97,55 @@ event_line describe(const scheduling::task_event& what, const event_context& whe
                              "; it could not be moved to another queue, so it is requeued"};
     case kind::runs_lost:
         return {detail,
-                fmt::format("{}: {} of its attempts were interrupted",
+                std::format("{}: {} of its attempts were interrupted",
                             what.task_id.empty() ? "a task" : "task " + what.task_id, what.count)};
     case kind::known_as_done:
-        return {detail, fmt::format("task {}: redelivered, but already done", what.task_id)};
+        return {detail, std::format("task {}: redelivered, but already done", what.task_id)};
     case kind::runs_already:
-        return {detail, fmt::format("task {}: redelivered while it is running", what.task_id)};
+        return {detail, std::format("task {}: redelivered while it is running", what.task_id)};
     case kind::acknowledged_later:
         return {detail,
-                fmt::format("task {} is done; it will be acknowledged when it is redelivered",
+                std::format("task {} is done; it will be acknowledged when it is redelivered",
                             what.task_id)};
     case kind::runs_again:
-        return {warning, fmt::format("task {} is done, but its channel has closed, so it will be "
+        return {warning, std::format("task {} is done, but its channel has closed, so it will be "
                                      "redelivered unless its queue was deleted",
                                      what.task_id)};
     case kind::queue_deleted:
-        return {warning, fmt::format("task {} {}; its queue was deleted while it ran", what.task_id,
+        return {warning, std::format("task {} {}; its queue was deleted while it ran", what.task_id,
                                      what.count > 0 ? "has ended" : "was terminated")};
     case kind::killed_on_loss:
-        return {info, fmt::format("terminating task {} because of --on-lost kill", what.task_id)};
+        return {info, std::format("terminating task {} because of --on-lost kill", what.task_id)};
     case kind::killed_unrecognizable:
-        return {warning, fmt::format("terminating task {}: it has no message id, so "
+        return {warning, std::format("terminating task {}: it has no message id, so "
                                      "its redelivery could not be recognized",
                                      what.task_id)};
     case kind::overdue:
     case kind::leased:
         return describe_long_run(what, where);
     case kind::lease_held:
-        return {detail, fmt::format("a long task is held in '{}'", what.lease_queue)};
+        return {detail, std::format("a long task is held in '{}'", what.lease_queue)};
     case kind::lease_sole:
-        return {detail, fmt::format("only '{}' has the task now", what.lease_queue)};
+        return {detail, std::format("only '{}' has the task now", what.lease_queue)};
     case kind::lease_doubtful:
         return {detail,
-                fmt::format("the broker may deliver the task in '{}' again", what.lease_queue)};
+                std::format("the broker may deliver the task in '{}' again", what.lease_queue)};
     case kind::lease_lost:
         return {warning,
-                fmt::format("task {}: the worker could not renew its lease in time; the broker "
+                std::format("task {}: the worker could not renew its lease in time; the broker "
                             "delivers the task again",
                             what.task_id)};
     case kind::lease_left:
-        return {warning, fmt::format("cannot delete queue '{}': {}", what.lease_queue, what.error)};
+        return {warning, std::format("cannot delete queue '{}': {}", what.lease_queue, what.error)};
     case kind::breaker_opened:
         return {warning,
-                fmt::format("{} failures in a row: the circuit breaker is open; trying one task{} "
+                std::format("{} failures in a row: the circuit breaker is open; trying one task{} "
                             "at a time, with pauses, until one succeeds",
                             what.count, from_queue(where))};
     case kind::breaker_closed:
         return {
             info,
-            fmt::format("a task has succeeded: the circuit breaker is closed; taking tasks{} again",
+            std::format("a task has succeeded: the circuit breaker is closed; taking tasks{} again",
                         from_queue(where))};
     }
     return {};
@@ -154,10 +155,8 @@ std::string describe_tasks(const std::vector<std::string>& ids) {
     if (ids.empty())
         return {};
     const std::size_t named = std::min(ids.size(), named_task_count_max);
-    return fmt::format(
-        "{} task{} ({}{})", ids.size(), ids.size() == 1 ? "" : "s",
-        fmt::join(ids.begin(), ids.begin() + static_cast<std::ptrdiff_t>(named), ", "),
-        ids.size() > named ? ", …" : "");
+    return std::format("{} task{} ({}{})", ids.size(), ids.size() == 1 ? "" : "s",
+                       joined(std::span{ids}.first(named), ", "), ids.size() > named ? ", …" : "");
 }
 
 event_line describe(const scheduling::lifecycle_event& what, const worker_options& options,
@@ -175,7 +174,7 @@ event_line describe(const scheduling::lifecycle_event& what, const worker_option
         return {event_level::detail, "--max-time has expired"};
     case end::stopped:
         return {running.empty() ? event_level::silent : event_level::info,
-                fmt::format("{}: shutting down; waiting for {}; a second signal terminates them",
+                std::format("{}: shutting down; waiting for {}; a second signal terminates them",
                             name_of(what.signal), running)};
     case end::hurried:
         return {event_level::info,
@@ -187,7 +186,7 @@ event_line describe(const scheduling::lifecycle_event& what, const worker_option
         return {event_level::warning,
                 "stdout is not being read; returning the tasks with unread output to the queue"};
     case end::silent:
-        return {event_level::warning, fmt::format("{} does not answer; exiting anyway", hosts)};
+        return {event_level::warning, std::format("{} does not answer; exiting anyway", hosts)};
     case end::ask_if_empty:
     case end::abort_start:
     case end::die:
@@ -202,21 +201,21 @@ namespace {
 namespace action = scheduling::action;
 
 std::string text_of(const action::subscribe& request) {
-    return fmt::format("start consumer {} on queue {}", request.consumer + 1, request.queue + 1);
+    return std::format("start consumer {} on queue {}", request.consumer + 1, request.queue + 1);
 }
 
 std::string text_of(const action::cancel& request) {
-    return fmt::format("cancel consumer {}", request.consumer + 1);
+    return std::format("cancel consumer {}", request.consumer + 1);
 }
 
 std::string text_of(const action::poll& request) {
-    return fmt::format("poll queue {}", request.queue + 1);
+    return std::format("poll queue {}", request.queue + 1);
 }
 
 std::string text_of(const action::fetch& request) {
     return request.is_probe
-               ? fmt::format("probe queue {}", request.queue + 1)
-               : fmt::format("fetch {} from queue {}", request.count, request.queue + 1);
+               ? std::format("probe queue {}", request.queue + 1)
+               : std::format("fetch {} from queue {}", request.count, request.queue + 1);
 }
 
 std::string text_of(const action::drain& /*request*/) {
@@ -224,55 +223,55 @@ std::string text_of(const action::drain& /*request*/) {
 }
 
 std::string text_of(const action::run& request) {
-    return fmt::format("run {} in slot {}", request.task, request.slot + 1);
+    return std::format("run {} in slot {}", request.task, request.slot + 1);
 }
 
 std::string text_of(const action::terminate& request) {
-    return fmt::format("terminate the run in slot {}", request.slot + 1);
+    return std::format("terminate the run in slot {}", request.slot + 1);
 }
 
 std::string text_of(const action::publish& request) {
     switch (request.message.to) {
     case scheduling::destination::retry_queue:
-        return fmt::format("copy {} to the retry queue of {}", request.task,
+        return std::format("copy {} to the retry queue of {}", request.task,
                            format_duration(request.message.retry_queue));
     case scheduling::destination::failed_queue:
-        return fmt::format("copy {} to the failed queue", request.task);
+        return std::format("copy {} to the failed queue", request.task);
     case scheduling::destination::next_queue:
-        return fmt::format("publish task {} that {} has printed", request.message.position + 1,
+        return std::format("publish task {} that {} has printed", request.message.position + 1,
                            request.task);
     case scheduling::destination::reply_queue:
-        return fmt::format("reply to {}", request.task);
+        return std::format("reply to {}", request.task);
     case scheduling::destination::work_queue:
         break;
     }
-    return fmt::format("copy {} to the end of its queue", request.task);
+    return std::format("copy {} to the end of its queue", request.task);
 }
 
 std::string text_of(const action::settle& request) {
-    return fmt::format("{} {}", request.requeues ? "requeue" : "acknowledge", request.delivery);
+    return std::format("{} {}", request.requeues ? "requeue" : "acknowledge", request.delivery);
 }
 
 std::string text_of(const action::forget& request) {
-    return fmt::format("forget {}", request.delivery);
+    return std::format("forget {}", request.delivery);
 }
 
 std::string text_of(const action::lease& request) {
     switch (request.operation) {
     case action::lease_operation::declare:
-        return fmt::format("lease {}: declare", request.lease);
+        return std::format("lease {}: declare", request.lease);
     case action::lease_operation::publish:
-        return fmt::format("lease {}: publish", request.lease);
+        return std::format("lease {}: publish", request.lease);
     case action::lease_operation::take_oldest:
-        return fmt::format("lease {}: take the oldest", request.lease);
+        return std::format("lease {}: take the oldest", request.lease);
     case action::lease_operation::remove:
         break;
     }
-    return fmt::format("lease {}: remove", request.lease);
+    return std::format("lease {}: remove", request.lease);
 }
 
 std::string text_of(const action::delete_lease& request) {
-    return fmt::format("delete queue '{}'", request.queue);
+    return std::format("delete queue '{}'", request.queue);
 }
 
 std::string text_of(const scheduling::task_event& /*event*/) {

@@ -2,9 +2,8 @@
 
 #include <common/health/metric_label.hpp>
 
-#include <fmt/format.h>
-
 #include <algorithm>
+#include <format>
 #include <string_view>
 
 namespace taskwire::tools::health {
@@ -37,16 +36,18 @@ void metrics::histogram::add(std::chrono::milliseconds time) {
 }
 
 std::string metrics::histogram::render(const std::string& name, const std::string& label) const {
-    const auto in_seconds = [](std::int64_t ms) { return static_cast<double>(ms) / 1000; };
+    // Without a precision, 100000 would be written as 1e+05.
+    const auto in_seconds = [](std::int64_t ms) {
+        return std::format("{:.15g}", static_cast<double>(ms) / 1000);
+    };
     std::string text;
     std::uint64_t count = 0;
     for (std::size_t at = 0; at < counts.size(); ++at) {
         count += counts[at];
-        const std::string bound =
-            at < bounds_ms.size() ? fmt::to_string(in_seconds(bounds_ms[at])) : "+Inf";
-        text += fmt::format("{}_bucket{{{},le=\"{}\"}} {}\n", name, label, bound, count);
+        const std::string bound = at < bounds_ms.size() ? in_seconds(bounds_ms[at]) : "+Inf";
+        text += std::format("{}_bucket{{{},le=\"{}\"}} {}\n", name, label, bound, count);
     }
-    return text + fmt::format("{0}_sum{{{1}}} {2}\n{0}_count{{{1}}} {3}\n", name, label,
+    return text + std::format("{0}_sum{{{1}}} {2}\n{0}_count{{{1}}} {3}\n", name, label,
                               in_seconds(sum.count()), count);
 }
 
@@ -54,11 +55,11 @@ std::string metrics::render(const gauges& now) const {
     std::string text;
     std::string name;
     const auto begin = [&](std::string_view next, std::string_view type, std::string_view help) {
-        name = fmt::format("taskwire_{}", next);
-        text += fmt::format("# HELP {0} {1}\n# TYPE {0} {2}\n", name, help, type);
+        name = std::format("taskwire_{}", next);
+        text += std::format("# HELP {0} {1}\n# TYPE {0} {2}\n", name, help, type);
     };
     const auto add = [&](std::string_view labels, auto value) {
-        text += fmt::format("{}{} {}\n", name, labels, value);
+        text += std::format("{}{} {}\n", name, labels, value);
     };
     const auto add_counts = [&](auto member) {
         for (std::size_t queue = 0; queue < queues_.size(); ++queue)
@@ -69,7 +70,7 @@ std::string metrics::render(const gauges& now) const {
     begin("tasks_total", "counter", "Attempts that have ended, by their outcome.");
     for (std::size_t queue = 0; queue < queues_.size(); ++queue)
         for (const scheduling::task_outcome outcome : scheduling::all_outcomes)
-            add(fmt::format("{{{},outcome=\"{}\"}}", queues_[queue].label, name_of(outcome)),
+            add(std::format("{{{},outcome=\"{}\"}}", queues_[queue].label, name_of(outcome)),
                 count_of(queue, outcome));
     begin("task_duration_seconds", "histogram", "Time that a command has run for a task.");
     for (const tally& each : queues_)

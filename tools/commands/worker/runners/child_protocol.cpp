@@ -5,10 +5,9 @@
 #include <common/task_format/task_line.hpp>
 #include <common/units/duration.hpp>
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <cstdlib>
+#include <format>
 #include <utility>
 
 namespace taskwire::tools::worker {
@@ -60,7 +59,7 @@ std::optional<run_result> check_fitness(const delivery& task, const worker_optio
     if (options.writes_json || !task.body().contains(options.terminator()))
         return std::nullopt;
     return run_result{.status = scheduling::run_status::failed,
-                      .error = fmt::format("unfit as a request: the body contains {}, which would "
+                      .error = std::format("unfit as a request: the body contains {}, which would "
                                            "end the request early; use --jsonl",
                                            options.null_terminated ? "a NUL byte" : "a newline"),
                       .may_succeed = false};
@@ -94,7 +93,7 @@ run_result judge_fault(child_fault fault, child_result end, std::string_view mal
     }
     run_result result = to_failure(end);
     if (fault == child_fault::malformed_answer) {
-        result.error = fmt::format("protocol error: expected a status from 0 to 255 after "
+        result.error = std::format("protocol error: expected a status from 0 to 255 after "
                                    "'task-done TICKET', but found '{}'",
                                    error_line(malformed).substr(0, shown_answer_size_max));
     } else if (fault == child_fault::closed_output) {
@@ -137,13 +136,13 @@ std::string explain_failed_start(child_fault fault, const child_result& end,
     case child_fault::closed_output:
         return with_last_line("the child closed its stdout before it read a request", end);
     case child_fault::start_timed_out:
-        return fmt::format("the child read no request within --start-timeout ({})",
+        return std::format("the child read no request within --start-timeout ({})",
                            spell_duration(options.start_timeout));
     default:
         if (end.how == ending::could_not_execute || end.how == ending::could_not_start)
-            return fmt::format("'{}': {}", options.command.front(), describe(end));
+            return std::format("'{}': {}", options.command.front(), describe(end));
         return with_last_line(
-            fmt::format("the child ended with {} before it read a request", describe(end)), end);
+            std::format("the child ended with {} before it read a request", describe(end)), end);
     }
 }
 
@@ -151,11 +150,11 @@ std::string diagnose(const pipe_reader& reader) {
     constexpr std::string_view answering =
         "print 'task-done TICKET STATUS' on stdout with the request's ticket, and flush it";
     if (reader.is_leader) {
-        return fmt::format("the child is waiting for input again without having answered, so it "
+        return std::format("the child is waiting for input again without having answered, so it "
                            "probably did not flush; {}",
                            answering);
     }
-    return fmt::format("the child has not answered, and its inner command '{}' is reading stdin; "
+    return std::format("the child has not answered, and its inner command '{}' is reading stdin; "
                        "run that command with </dev/null, or if it is the handler itself, {}",
                        reader.name, answering);
 }

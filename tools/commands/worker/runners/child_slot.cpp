@@ -11,12 +11,11 @@
 #include <common/units/duration.hpp>
 #include <common/units/size.hpp>
 
-#include <fmt/format.h>
-
 #include <unistd.h>
 
 #include <algorithm>
 #include <cstdlib>
+#include <format>
 #include <utility>
 #include <variant>
 
@@ -119,7 +118,7 @@ void child_slot::execute(const child_action::fail_start& request) {
         using enum scheduling::run_status;
         report_end({.status = request.restart_in ? start_again : stop_worker, .error = problem});
     } else if (request.restart_in) {
-        context_.log.warning(fmt::format("slot {}: {}; restarting it in {}", number_ + 1, problem,
+        context_.log.warning(std::format("slot {}: {}; restarting it in {}", number_ + 1, problem,
                                          format_duration(*request.restart_in)));
     } else {
         context_.on_event({.kind = event_kind::command_unusable, .error = problem});
@@ -268,7 +267,7 @@ void child_slot::execute(child_action::close_input request) {
 void child_slot::execute(child_action::terminate request) {
     if (request.fault == scheduling::child_fault::exited) {
         context_.log.warning_once(
-            fmt::format("a child did not exit within --kill-after ({}) of the end of its stdin; "
+            std::format("a child did not exit within --kill-after ({}) of the end of its stdin; "
                         "terminating it",
                         spell_duration(context_.options.kill_after)));
     } else if (request.fault == scheduling::child_fault::timed_out && !supervisor_.has_answered() &&
@@ -312,7 +311,7 @@ bool child_slot::is_too_large() {
         start + std::max<clock::duration>(size_check_interval,
                                           (clock::now() - start) * size_check_cost_factor);
     if (size > *size_max) {
-        context_.log.info(fmt::format("slot {}: the child uses {}, more than --child-max-memory; "
+        context_.log.info(std::format("slot {}: the child uses {}, more than --child-max-memory; "
                                       "replacing it",
                                       number_ + 1, format_size(size)));
     }
@@ -330,7 +329,7 @@ void child_slot::on_child_end(const child_result& result) {
     if (!run_ || !run_->is_sent) {
         end_output();
         const std::string text =
-            fmt::format("slot {}: the child ended with {}", number_ + 1, describe(child_end_));
+            std::format("slot {}: the child ended with {}", number_ + 1, describe(child_end_));
         if (has_exited && child_end_.exit_code != 0 && supervisor_.has_answered())
             context_.log.warning(text);
         else

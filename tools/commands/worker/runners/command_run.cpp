@@ -10,11 +10,10 @@
 #include <common/task_format/task_parser.hpp>
 #include <queues/broker/file_name.hpp>
 
-#include <fmt/format.h>
-
 #include <unistd.h>
 
 #include <algorithm>
+#include <format>
 #include <system_error>
 #include <utility>
 #include <vector>
@@ -64,7 +63,7 @@ std::vector<std::string> command_run::variables_for(std::string_view metadata) {
     if (const system_failure why =
             add_metadata_variables(metadata, context_.options.batch_size.has_value(),
                                    context_.family->file_prefix(), metadata_file_, variables)) {
-        context_.log.warning_once(fmt::format(
+        context_.log.warning_once(std::format(
             "cannot write $TASK_METADATA_FILE: {}: {}; set $TMPDIR, or read descriptor 3", why.call,
             std::generic_category().message(why.error)));
     }

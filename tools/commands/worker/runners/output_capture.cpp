@@ -4,8 +4,7 @@
 #include <common/input/records.hpp>
 #include <common/units/size.hpp>
 
-#include <fmt/format.h>
-
+#include <format>
 #include <memory>
 #include <utility>
 
@@ -31,7 +30,7 @@ std::string split_into_tasks(chain_format format, scheduling::run_output& output
                output.bytes.empty() ? std::nullopt : splitter.next()) {
         if (const auto fault =
                 format == chain_format::jsonl ? reader.read(found->body) : std::nullopt) {
-            return fmt::format(
+            return std::format(
                 "line {} of stdout: {}{}", found->line, fault->text,
                 fault->is_record ? "; to publish each line as a body, omit --then-format" : "");
         }
@@ -72,7 +71,7 @@ bool output_capture::take(std::string_view bytes) {
 
 scheduling::run_result output_capture::finish(scheduling::run_result result) {
     if (is_too_large_) {
-        return unfit(std::move(result), fmt::format("stdout is larger than --max-output ({})",
+        return unfit(std::move(result), std::format("stdout is larger than --max-output ({})",
                                                     format_size(options_->output_size_max)));
     }
     if (is_left_open_ && is_success(result)) {

@@ -2,17 +2,16 @@
 
 #include <queues/broker/file_name.hpp>
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <array>
+#include <format>
 
 namespace taskwire::tools::worker {
 
 std::string tag_of(std::string_view id, std::size_t slot, bool has_color) {
     constexpr std::array colors{36, 32, 35, 94, 96, 92, 95}; // red and yellow are for messages
-    const std::string tag = fmt::format("{:>{}} |", output_tag_of(id), output_tag_size_max);
-    return has_color ? fmt::format("\x1b[{}m{}\x1b[0m ", colors[slot % colors.size()], tag)
+    const std::string tag = std::format("{:>{}} |", output_tag_of(id), output_tag_size_max);
+    return has_color ? std::format("\x1b[{}m{}\x1b[0m ", colors[slot % colors.size()], tag)
                      : tag + " ";
 }
 

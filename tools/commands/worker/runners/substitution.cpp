@@ -3,11 +3,10 @@
 #include <common/process/shell.hpp>
 #include <common/units/size.hpp>
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <array>
 #include <cstdlib>
+#include <format>
 #include <span>
 #include <utility>
 
@@ -41,7 +40,7 @@ std::string substitute_argument(std::string_view argument,
         if (found->text.contains('\0'))
             return "the body contains NUL, which no argument can; use stdin or {file}";
         if (out.size() + found->text.size() > argument_size_max) {
-            return fmt::format("the body has {} and makes an argument longer than the system's "
+            return std::format("the body has {} and makes an argument longer than the system's "
                                "128 KiB; use stdin or {{file}}",
                                format_size(replacements.front().text.size()));
         }
@@ -136,7 +135,7 @@ std::string substitute(const std::vector<std::string>& argv, std::string_view bo
             return error;
         if (result[at].starts_with('-') && !argv[at].starts_with('-') &&
             !is_negative_number(result[at]) && is_among_options(argv, at)) {
-            return fmt::format("{0} starts with a dash, so the command could take it as an option; "
+            return std::format("{0} starts with a dash, so the command could take it as an option; "
                                "write -- {0}, or ./{0} for a file",
                                argv[at]);
         }

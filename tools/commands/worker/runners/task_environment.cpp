@@ -5,9 +5,8 @@
 
 #include <taskwire/trace_context.hpp>
 
-#include <fmt/format.h>
-
 #include <algorithm>
+#include <format>
 #include <string_view>
 #include <unordered_map>
 #include <unordered_set>
@@ -24,9 +23,9 @@ constexpr std::string_view header_prefix = "TASK_H_";
 
 /// No two headers share it, and variable_name() never makes a lower-case x.
 std::string hex_variable(std::string_view header) {
-    std::string name = fmt::format("{}0x", header_prefix);
+    std::string name = std::format("{}0x", header_prefix);
     for (const char c : header)
-        name += fmt::format("{:02x}", static_cast<unsigned char>(c));
+        name += std::format("{:02x}", static_cast<unsigned char>(c));
     return name;
 }
 
@@ -46,14 +45,14 @@ std::optional<std::string> scalar_text(const nlohmann::ordered_json& value) {
 std::string seconds_text(std::chrono::milliseconds duration) {
     const auto ms = duration.count();
     return ms % 1000 == 0 ? std::to_string(ms / 1000)
-                          : fmt::format("{}", static_cast<double>(ms) / 1000.0);
+                          : std::format("{}", static_cast<double>(ms) / 1000.0);
 }
 
 class variable_list {
   public:
     void add(std::string_view name, std::string_view value) {
         if (!value.contains('\0'))
-            variables_.push_back(fmt::format("{}={}", name, value));
+            variables_.push_back(std::format("{}={}", name, value));
     }
     void add(std::string_view name, std::uint64_t value) { add(name, std::to_string(value)); }
     template <typename Value>
@@ -115,7 +114,7 @@ void add_headers(variable_list& list, const task_info& task,
         found->second.is_shared = true;
         if (warn && !std::exchange(has_warned, true)) {
             const std::string_view first = found->second.first->name;
-            warn(fmt::format("headers '{}' and '{}' both map to ${}, which holds the first; use "
+            warn(std::format("headers '{}' and '{}' both map to ${}, which holds the first; use "
                              "${} and ${}, or $TASK_METADATA",
                              first, each.name, each.variable, hex_variable(first),
                              hex_variable(each.name)));

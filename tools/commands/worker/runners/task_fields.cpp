@@ -4,9 +4,8 @@
 #include <common/encoding/text.hpp>
 #include <common/input/json_object.hpp>
 
-#include <fmt/format.h>
-
 #include <algorithm>
+#include <format>
 #include <map>
 #include <optional>
 #include <span>
@@ -68,9 +67,9 @@ std::string describe_missing(const json_object& object, std::string_view name) {
     const auto similar = std::ranges::find_if(object.members, [name](const json_member& each) {
         return each.name != name && field_variable(each.name) == field_variable(name);
     });
-    return fmt::format(
+    return std::format(
         "field '{}' is missing or null{}", name,
-        similar == object.members.end() ? "" : fmt::format("; did you mean '{}'?", similar->name));
+        similar == object.members.end() ? "" : std::format("; did you mean '{}'?", similar->name));
 }
 
 /// Returns why the text cannot be passed as an argument or a variable, or "" if it can.
@@ -79,7 +78,7 @@ std::string check_value(std::string_view name, std::string_view text) {
                                 : text.size() > field_size_max ? "is larger than 100 KiB"
                                                                : nullptr;
     return problem == nullptr ? ""
-                              : fmt::format("field '{}' {}, so the command must read it from stdin",
+                              : std::format("field '{}' {}, so the command must read it from stdin",
                                             name.substr(0, shown_field_name_size), problem);
 }
 
@@ -108,7 +107,7 @@ void add_field(const std::string& variable, const std::string& path, const json_
     const auto [found, is_new] = out.try_emplace(variable);
     field_value& value = found->second;
     if (!is_new && value.path != path) {
-        value.fault = fmt::format("fields '{}' and '{}' have the same variable; use {{.name}}",
+        value.fault = std::format("fields '{}' and '{}' have the same variable; use {{.name}}",
                                   value.path.substr(0, shown_field_name_size),
                                   path.substr(0, shown_field_name_size));
     } else if (value.fault.empty()) {
@@ -155,18 +154,18 @@ std::string read_variables(const json_object& object, const std::vector<std::str
         for (const std::string_view name : find_required_variables(argument)) {
             const auto found = values.find(name);
             if (found == values.end() && variable_name("", name) != name)
-                return fmt::format("${} is not set, because variables are in upper case", name);
+                return std::format("${} is not set, because variables are in upper case", name);
             if (found == values.end())
-                return fmt::format("the field for ${} is missing or null", name);
+                return std::format("the field for ${} is missing or null", name);
             if (!found->second.fault.empty())
                 return found->second.fault;
         }
     }
     for (const auto& [name, value] : values)
         if (value.fault.empty())
-            out.variables.push_back(fmt::format("{}={}", name, value.text));
+            out.variables.push_back(std::format("{}={}", name, value.text));
         else
-            warn(fmt::format("${} is not set: {}", name.substr(0, shown_field_name_size),
+            warn(std::format("${} is not set: {}", name.substr(0, shown_field_name_size),
                              value.fault));
     return {};
 }
@@ -183,10 +182,10 @@ std::string read_fields(std::string_view body, const std::vector<std::string>& c
             names.push_back(std::move(each));
     json_object object;
     if (const auto fault = split_fields(body, object)) {
-        return fmt::format("the body is not a JSON object{}{}",
+        return std::format("the body is not a JSON object{}{}",
                            names.empty() ? ""
-                                         : fmt::format(", so it has no field '{}'", names.front()),
-                           trimmed(body).starts_with('{') ? fmt::format(" ({})", fault->text) : "");
+                                         : std::format(", so it has no field '{}'", names.front()),
+                           trimmed(body).starts_with('{') ? std::format(" ({})", fault->text) : "");
     }
     for (const std::string& name : names) {
         std::optional<std::string> text = find_path(object, name);
@@ -194,7 +193,7 @@ std::string read_fields(std::string_view body, const std::vector<std::string>& c
             return describe_missing(object, name);
         if (std::string fault = check_value(name, *text); !fault.empty())
             return fault;
-        out.placeholders.emplace_back(fmt::format("{{.{}}}", name), *std::move(text));
+        out.placeholders.emplace_back(std::format("{{.{}}}", name), *std::move(text));
     }
     return read_variables(object, command, warn, out);
 }

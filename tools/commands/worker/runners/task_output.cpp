@@ -1,10 +1,9 @@
 #include <commands/worker/runners/task_output.hpp>
 
-#include <fmt/format.h>
-
 #include <unistd.h>
 
 #include <algorithm>
+#include <format>
 #include <utility>
 
 namespace taskwire::tools::worker {
@@ -16,7 +15,7 @@ output_shape shape_for(const worker_options& options, const run_label& label,
     const output_mode mode = options.printing;
     const bool is_crowded = screen.is_tty && options.jobs > 1;
     const auto tag = [&] {
-        return tag_of(label.task_id.empty() ? fmt::format("slot{}", label.slot + 1) : label.task_id,
+        return tag_of(label.task_id.empty() ? std::format("slot{}", label.slot + 1) : label.task_id,
                       label.slot, screen.color);
     };
     if (mode == output_mode::tag || (mode == output_mode::automatic && is_crowded))

@@ -2,11 +2,10 @@
 
 #include <common/units/duration.hpp>
 
-#include <fmt/format.h>
-
 #include <cerrno>
 #include <csignal>
 #include <cstring>
+#include <format>
 #include <system_error>
 
 namespace taskwire::tools::worker {
@@ -18,8 +17,8 @@ constexpr int status_signal_base = 128;
 
 std::string describe_signal(int signal) {
     const char* const name = ::sigdescr_np(signal);
-    return name != nullptr ? fmt::format("signal {} ({})", signal, name)
-                           : fmt::format("signal {}", signal);
+    return name != nullptr ? std::format("signal {} ({})", signal, name)
+                           : std::format("signal {}", signal);
 }
 
 } // namespace
@@ -51,15 +50,15 @@ run_status judge(const child_result& result, const scheduling::exit_statuses& st
 std::string describe(const child_result& result) {
     switch (result.how) {
     case ending::exited:
-        return fmt::format("exit status {}", result.exit_code);
+        return std::format("exit status {}", result.exit_code);
     case ending::signaled:
         return describe_signal(result.signal);
     case ending::timed_out:
-        return fmt::format("timeout after {}", spell_duration(result.timeout));
+        return std::format("timeout after {}", spell_duration(result.timeout));
     case ending::could_not_execute:
         return "cannot execute: " + explain_exec(result);
     case ending::could_not_start:
-        return fmt::format("cannot start: {}: {}", result.failed_call,
+        return std::format("cannot start: {}: {}", result.failed_call,
                            std::generic_category().message(result.error));
     }
     return {};
@@ -68,7 +67,7 @@ std::string describe(const child_result& result) {
 std::string describe(child_notice what, pid_t command) {
     switch (what) {
     case child_notice::stopped:
-        return fmt::format("a signal has stopped its command; resume it with kill -CONT {}",
+        return std::format("a signal has stopped its command; resume it with kill -CONT {}",
                            command);
     case child_notice::unreachable:
         return "its command is running as another user, and cannot be terminated";

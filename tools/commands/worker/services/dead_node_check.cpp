@@ -4,11 +4,10 @@
 #include <queues/broker/broker_facts.hpp>
 #include <queues/stats/status_text.hpp>
 
-#include <fmt/format.h>
-
 #include <unistd.h>
 
 #include <algorithm>
+#include <format>
 #include <set>
 #include <utility>
 #include <vector>
@@ -28,7 +27,7 @@ asio::awaitable<bool> dead_node_check::may_hold_tasks() {
     if (!deliveries_.are_awaited(now)) {
         if (std::exchange(is_announced_, false) && !deliveries_.have_returned())
             context_.log.warning(
-                fmt::format("stopped waiting for the tasks of the lost connection; "
+                std::format("stopped waiting for the tasks of the lost connection; "
                             "other workers may have taken them, or else they return to '{}' later",
                             queue_.name));
         co_return false;
@@ -41,7 +40,7 @@ asio::awaitable<bool> dead_node_check::may_hold_tasks() {
         co_return !unexplained;
     const bool is_quorum = co_await is_quorum_queue();
     if (is_quorum && !deliveries_.have_returned() && !std::exchange(is_announced_, true))
-        context_.log.warning(fmt::format(
+        context_.log.warning(std::format(
             "'{}' looks empty, but no worker accounts for {}; a dead node may still hold tasks of "
             "the lost connection, so this worker waits for them, up to {}s after its reconnect",
             queue_.name, stats::count_of(*unexplained, "consumer"),
@@ -97,7 +96,7 @@ asio::awaitable<bool> dead_node_check::is_quorum_queue() {
 void dead_node_check::give_up(const std::string& obstacle) {
     deliveries_.forget();
     context_.log.warning(
-        fmt::format("cannot know whether a dead node still holds tasks of '{}': {}; "
+        std::format("cannot know whether a dead node still holds tasks of '{}': {}; "
                     "if so, they return to the queue after this worker has exited",
                     queue_.name, obstacle));
 }

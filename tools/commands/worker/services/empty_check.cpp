@@ -3,9 +3,8 @@
 #include <common/cli/shell_word.hpp>
 #include <common/cli/suggested_command.hpp>
 
-#include <fmt/format.h>
-
 #include <algorithm>
+#include <format>
 #include <functional>
 
 namespace taskwire::tools::worker {
@@ -19,7 +18,7 @@ constexpr std::chrono::milliseconds sampling_pause{250};
 advice advise_on_check(const work_queue& queue, const error& refusal) {
     return {
         "cannot check whether tasks are left: " + advise(refusal, queue.context).problem,
-        fmt::format("to print the required permissions: {}",
+        std::format("to print the required permissions: {}",
                     suggested_command("topology", "--print ctl " + shell_operands({queue.name}))),
         exit_code::no_permission};
 }
@@ -148,17 +147,17 @@ bool empty_check::are_retries_back(const work_queue& queue) {
     if (count == 0)
         return true;
     const std::string subject =
-        count == 1 ? "a task that failed is" : fmt::format("{} tasks that failed are", count);
+        count == 1 ? "a task that failed is" : std::format("{} tasks that failed are", count);
     if (retries.hidden.is_overdue(clock::now())) {
         retries = {};
         context_.log.error(
-            fmt::format("{} due for a retry, but did not return to the queue", subject),
+            std::format("{} due for a retry, but did not return to the queue", subject),
             "to check the queues: rabbitmqctl list_queues name messages");
         has_lost_tasks_ = true;
         return true;
     }
     context_.log.warning_once(
-        fmt::format("waiting: {} due for a retry, but '{}' was full or unavailable; the broker "
+        std::format("waiting: {} due for a retry, but '{}' was full or unavailable; the broker "
                     "tries again every three minutes",
                     subject, queue.name));
     return false;
@@ -167,7 +166,7 @@ bool empty_check::are_retries_back(const work_queue& queue) {
 bool empty_check::are_awaited_tasks_back(const work_queue& queue) {
     if (outages_[queue.number].awaited.conclude(clock::now()))
         return true;
-    context_.log.warning_once(fmt::format(
+    context_.log.warning_once(std::format(
         "waiting up to four minutes: tasks may have come due while '{}' was unavailable; the "
         "broker tries again every three minutes",
         queue.name));
@@ -262,7 +261,7 @@ asio::awaitable<bool> empty_check::is_proven_empty(const work_queue& queue) {
     on_outage(queue);
     unanswered_since = unanswered_since.value_or(asked_at);
     const std::string problem =
-        fmt::format("cannot know whether '{}' is empty: {}", queue.name, none->why);
+        std::format("cannot know whether '{}' is empty: {}", queue.name, none->why);
     const auto limit = context_.options.shared.reconnect.value_or(reconnect_choice{}).at_most;
     if (limit && clock::now() - *unanswered_since >= *limit)
         refusal_ = advice{problem, "run the worker again when the queue is available",

@@ -8,11 +8,10 @@
 #include <common/units/duration.hpp>
 #include <common/units/number.hpp>
 
-#include <fmt/format.h>
-
 #include <unistd.h>
 
 #include <algorithm>
+#include <format>
 #include <functional>
 
 namespace taskwire::tools::worker {
@@ -151,9 +150,9 @@ void monitor::summarize(std::uint64_t written) {
         const auto elapsed = counts_.elapsed(now);
         const double s = static_cast<double>(std::max<std::int64_t>(elapsed.count(), 1)) / 1000.0;
         std::string line =
-            fmt::format("{} written in {}", counts_.done(), format_duration(elapsed));
+            std::format("{} written in {}", counts_.done(), format_duration(elapsed));
         if (counts_.done() > 0) {
-            line += fmt::format(" ({}, {})", format_rate(static_cast<double>(counts_.done()) / s),
+            line += std::format(" ({}, {})", format_rate(static_cast<double>(counts_.done()) / s),
                                 format_byte_rate(static_cast<double>(written) / s));
         }
         return say_.plain(line);
@@ -162,7 +161,7 @@ void monitor::summarize(std::uint64_t written) {
     if (options_.queues.size() == 1 && options_.retries.at_end == scheduling::failure_action::keep)
         summary.failed_queue = options_.queues.front().failed;
     if (context_.tasks.is_any_breaker_open())
-        say_.warning(fmt::format(
+        say_.warning(std::format(
             "exiting while every task{} is failing; fix the cause before you restart the worker",
             options_.queues.size() > 1 ? " of a queue" : ""));
     say_.plain(render(summary));
@@ -208,7 +207,7 @@ std::string monitor::why_not_ready(std::optional<std::size_t> only_for) const {
         const std::string problem =
             context_.outages.awaits_queue(name) ? "is unavailable" : samples_.problem(queue);
         if (!problem.empty())
-            return fmt::format("queue '{}' {}", name, problem);
+            return std::format("queue '{}' {}", name, problem);
     }
     if (!context_.outages.binding_problem().empty())
         return context_.outages.binding_problem();
@@ -221,13 +220,13 @@ std::string monitor::why_not_ready(std::optional<std::size_t> only_for) const {
         if (only_for.value_or(queue) != queue)
             continue;
         if (context_.tasks.is_paused(queue))
-            return fmt::format("queue '{}' is paused", options_.queues[queue].name);
+            return std::format("queue '{}' is paused", options_.queues[queue].name);
         if (const std::string& problem = context_.queues[queue].pause_problem; !problem.empty())
             return problem;
         if (context_.tasks.is_breaker_open(queue)) {
             return options_.queues.size() == 1
                        ? "paused: every task fails"
-                       : fmt::format("paused: every task of queue '{}' fails",
+                       : std::format("paused: every task of queue '{}' fails",
                                      options_.queues[queue].name);
         }
     }

@@ -4,9 +4,8 @@
 #include <common/cli/suggested_command.hpp>
 #include <queues/broker/pause_marker.hpp>
 
-#include <fmt/format.h>
-
 #include <algorithm>
+#include <format>
 #include <functional>
 #include <utility>
 
@@ -125,7 +124,7 @@ asio::awaitable<bool> pause_watch::read() {
     } catch (const error& fault) {
         obstacle_ = advise(fault, queue_.context).problem;
         context_.log.detail(
-            fmt::format("cannot check whether '{}' is paused: {}", queue_.name, obstacle_));
+            std::format("cannot check whether '{}' is paused: {}", queue_.name, obstacle_));
         is_forbidden_ = fault.code() == reply_code::access_refused;
         if (!is_forbidden_)
             co_return false;
@@ -134,15 +133,15 @@ asio::awaitable<bool> pause_watch::read() {
     if (has_marker && !is_paused()) {
         context_.intake.call(&scheduler::await_pause_check, queue_.number);
         co_await supervisor_.complete_traits(queue_.number); // before its consumers are cancelled
-        context_.log.info(fmt::format("queue '{}' is paused; to resume it: {}", queue_.name,
+        context_.log.info(std::format("queue '{}' is paused; to resume it: {}", queue_.name,
                                       suggested_command("resume", shell_operands({queue_.name}))));
         supervisor_.warn_of_unknown_traits(queue_.number);
     } else if (!has_marker && is_paused()) {
         if (context_.pool.is_short_of_channels())
             co_await context_.pool.await_closed_channels();
-        context_.log.info(fmt::format("queue '{}' has been resumed", queue_.name));
+        context_.log.info(std::format("queue '{}' has been resumed", queue_.name));
     } else if (!has_marker && !queue_.pause_problem.empty()) {
-        context_.log.info(fmt::format("queue '{}' is not paused", queue_.name));
+        context_.log.info(std::format("queue '{}' is not paused", queue_.name));
     }
     is_wanted_ = has_failed_ = false;
     queue_.pause_problem.clear();
@@ -158,9 +157,9 @@ void pause_watch::on_unreadable() {
     is_wanted_ = true;
     if (!is_repeated || is_stopped() || !queue_.pause_problem.empty())
         return;
-    queue_.pause_problem = fmt::format("cannot check whether queue '{}' is paused", queue_.name);
+    queue_.pause_problem = std::format("cannot check whether queue '{}' is paused", queue_.name);
     context_.log.warning(
-        fmt::format("{}, so its tasks wait: {}; trying again", queue_.pause_problem, obstacle_));
+        std::format("{}, so its tasks wait: {}; trying again", queue_.pause_problem, obstacle_));
 }
 
 } // namespace taskwire::tools::worker

@@ -2,8 +2,7 @@
 
 #include <common/units/duration.hpp>
 
-#include <fmt/format.h>
-
+#include <format>
 #include <utility>
 
 namespace taskwire::tools::health {
@@ -36,7 +35,7 @@ std::string queue_health::problem(clock::time_point now) const {
     if (dropped_since_ && now - *dropped_since_ >= doubt_time)
         return "reports no consumers";
     if (stalled_since_ && counted_at_ - *stalled_since_ >= stall_time_)
-        return fmt::format("has had tasks ready for {}, but delivers none to an idle slot",
+        return std::format("has had tasks ready for {}, but delivers none to an idle slot",
                            spell_duration(stall_time_));
     return {};
 }

@@ -4,9 +4,8 @@
 #include <queues/broker/queue_stats.hpp>
 #include <queues/broker/queues.hpp>
 
-#include <fmt/format.h>
-
 #include <algorithm>
+#include <format>
 #include <utility>
 
 namespace taskwire::tools::worker {
@@ -21,7 +20,7 @@ constexpr std::chrono::minutes healthy_time{1};
 advice advise_on_loss(const work_queue& queue, const error& fault, const worker_options& options) {
     if (!is_missing(fault))
         return advise(fault, queue.context);
-    return {fmt::format("queue '{}' was deleted", queue.name),
+    return {std::format("queue '{}' was deleted", queue.name),
             options.creates_queues() ? "restart the worker to have it created again"
                                      : "create it again, and then restart the worker",
             exit_code::configuration};
@@ -109,7 +108,7 @@ asio::awaitable<void> queue_supervisor::complete_traits(std::size_t queue) {
             driver_.call(&scheduler::open_queue, queue, entry.traits);
     } catch (const error& fault) {
         log_.detail(
-            fmt::format("cannot read the properties of '{}': {}", entry.name, fault.what()));
+            std::format("cannot read the properties of '{}': {}", entry.name, fault.what()));
     }
 }
 
@@ -118,7 +117,7 @@ void queue_supervisor::warn_of_unknown_traits(std::size_t queue) {
     if (obstacle.empty() || queues_[queue].traits.is_complete)
         return;
     const bool fetches = options_.fetches_on_demand() || options_.batch_size;
-    log_.warning_once(fmt::format(
+    log_.warning_once(std::format(
         "cannot read the properties of queue '{}': {}; add --ordinary-queues if it is an ordinary "
         "queue; {}",
         queues_[queue].name, obstacle,
@@ -189,7 +188,7 @@ void queue_supervisor::lose(std::size_t queue, advice reason) {
     loss = std::move(reason);
     if (std::ranges::all_of(queues_, [](const work_queue& each) { return each.loss.has_value(); }))
         return on_fatal_(*loss);
-    log_.error(loss->problem, fmt::format("the worker continues with its other queues, and resumes "
+    log_.error(loss->problem, std::format("the worker continues with its other queues, and resumes "
                                           "'{}' when it can be read again",
                                           queues_[queue].name));
 }
@@ -228,7 +227,7 @@ asio::awaitable<void> queue_supervisor::try_reopen(std::size_t queue) {
         co_return;
     }
     if (std::exchange(entry.loss, std::nullopt) && !connection_.awaits_queue(entry.name))
-        log_.info(fmt::format("queue '{}' is back", entry.name));
+        log_.info(std::format("queue '{}' is back", entry.name));
     connection_.on_queue_back(entry.name);
 }
 

@@ -5,8 +5,8 @@
 #include <common/task_format/roll_call.hpp>
 
 #include <asio/detached.hpp>
-#include <fmt/format.h>
 
+#include <format>
 #include <utility>
 
 namespace taskwire::tools::worker {
@@ -92,7 +92,7 @@ void roll_call_responder::on_failure(const error& fault) {
             "status does not see this worker; --no-roll-call avoids the attempt");
     else if (!is_stopped() && !must_return())
         context_.log.detail(
-            fmt::format("not answering roll calls of '{}': {}", queue_.name, fault.what()));
+            std::format("not answering roll calls of '{}': {}", queue_.name, fault.what()));
 }
 
 void roll_call_responder::on_tried() {
@@ -112,7 +112,7 @@ void roll_call_responder::stop_listening() {
 }
 
 void roll_call_responder::leave_standby_queue() {
-    context_.log.detail(fmt::format("the node of '{}' is back", roll_call_queue_of(queue_.name)));
+    context_.log.detail(std::format("the node of '{}' is back", roll_call_queue_of(queue_.name)));
     stop_listening();
     wake();
 }
@@ -129,7 +129,7 @@ asio::awaitable<void> roll_call_responder::choose_queue() {
             if (!is_away(fault) || !may_listen())
                 throw;
         }
-        context_.log.detail(fmt::format("'{}' is unavailable; answering roll calls on '{}'",
+        context_.log.detail(std::format("'{}' is unavailable; answering roll calls on '{}'",
                                         address_, standby_queue_of(queue_.name)));
         probe_.start();
     }
@@ -240,7 +240,7 @@ asio::awaitable<void> roll_call_responder::delete_if_unused() {
         const side_channel channel = co_await context_.pool.open_side_channel();
         co_await channel.request(request);
     } catch (const error& fault) {
-        context_.log.detail(fmt::format("'{}' stays: {}", name, fault.what()));
+        context_.log.detail(std::format("'{}' stays: {}", name, fault.what()));
     }
 }
 
@@ -253,7 +253,7 @@ asio::awaitable<bool> roll_call_responder::give_up_queue() {
     const std::string name = address_;
     const spec::queue::delete_ request{.queue = name};
     co_await context_.pool.control().request(request);
-    context_.log.warning(fmt::format("the broker's queue limit is reached; deleted '{}' to make "
+    context_.log.warning(std::format("the broker's queue limit is reached; deleted '{}' to make "
                                      "room, so taskwire status no longer sees the workers",
                                      name));
     co_return true;

@@ -5,9 +5,8 @@
 
 #include <taskwire/printable.hpp>
 
-#include <fmt/format.h>
-
 #include <algorithm>
+#include <format>
 #include <utility>
 
 namespace taskwire::tools::worker {
@@ -40,7 +39,7 @@ std::string_view shared_limit::option() const {
 }
 
 std::string shared_limit::setting() const {
-    return fmt::format("{} {}", option(),
+    return std::format("{} {}", option(),
                        pool_.limit().is_rate() ? context_.options.shared_rate_text
                                                : std::to_string(pool_.limit().count));
 }
@@ -96,9 +95,9 @@ void shared_limit::on_scheduled() {
         return;
     const std::string& name = context_.options.limit_name;
     std::string text =
-        fmt::format("{} of '{}' is reached; tasks wait in the queue", setting(), name);
+        std::format("{} of '{}' is reached; tasks wait in the queue", setting(), name);
     if (pool_.limit().records_starts())
-        text += fmt::format(
+        text += std::format(
             " until an earlier start expires, which takes up to {} unless the rate was slower then",
             format_duration(std::chrono::floor<std::chrono::milliseconds>(pool_.limit().period)));
     context_.log.info(text);
@@ -129,11 +128,11 @@ asio::awaitable<void> shared_limit::verify_permits() {
 
 /// As after any failure, no task starts until the pool has restored its permits.
 void shared_limit::on_permits_lost() {
-    const std::string silence = fmt::format("queue '{}' has not answered for {}", client_.queue(),
+    const std::string silence = std::format("queue '{}' has not answered for {}", client_.queue(),
                                             spell_duration(scheduling::permit_check::silence_max));
-    problem_ = fmt::format("cannot check {}: {}", option(), silence);
+    problem_ = std::format("cannot check {}: {}", option(), silence);
     is_reported_ = true;
-    context_.log.warning(fmt::format(
+    context_.log.warning(std::format(
         "{}, so other workers may exceed {}; this worker's node may be down, or cut off from "
         "its cluster (see rabbitmqctl cluster_status)",
         silence, setting()));
@@ -151,7 +150,7 @@ asio::awaitable<void> shared_limit::check_permission() {
         fail_if_forbidden(outcome);
     } catch (const error& fault) {
         context_.log.detail(
-            fmt::format("cannot check the permission to publish: {}", fault.what()));
+            std::format("cannot check the permission to publish: {}", fault.what()));
     }
     // Disconnect, because the test message has blocked the connection if the broker has an alarm.
     co_await context_.pool.control().disconnect();
@@ -162,7 +161,7 @@ void shared_limit::fail_if_forbidden(const publish_outcome& outcome) {
         return;
     const advice reason = advise(outcome.code(), outcome.text(), context_.queues.front().context);
     on_fatal_(
-        {fmt::format("cannot record starts for {}: {}", setting(), reason.problem),
+        {std::format("cannot record starts for {}: {}", setting(), reason.problem),
          "a rate below 55/m or with --shared-burst needs the write permission on 'amq.default'",
          reason.code});
 }
@@ -206,7 +205,7 @@ asio::awaitable<bool> shared_limit::record_start(clock::time_point expires_at) {
     }
     if (!is_stopped())
         context_.log.warning_once(
-            fmt::format("cannot record a start for --shared-rate, so the next "
+            std::format("cannot record a start for --shared-rate, so the next "
                         "task can start early if this worker exits: {}",
                         obstacle));
     co_return false;
@@ -223,7 +222,7 @@ asio::awaitable<void> shared_limit::check_record(clock::time_point expires_at) {
         co_return;
     }
     context_.log.warning_once(
-        fmt::format("the broker has dropped the record of a start early, so {} can be exceeded; "
+        std::format("the broker has dropped the record of a start early, so {} can be exceeded; "
                     "exempt '{}' from message-ttl policies",
                     setting(), plan_limit_queues(context_.options.limit_name, true).starts.name()));
     co_await record_start(expires_at);
@@ -241,7 +240,7 @@ asio::awaitable<void> shared_limit::await_last_start() {
         has_progressed = clock::now() < deadline;
     }
     if (has_unrecorded_start())
-        context_.log.warning(fmt::format("the broker has not confirmed the record of the last "
+        context_.log.warning(std::format("the broker has not confirmed the record of the last "
                                          "start, so the next task can exceed {}",
                                          setting()));
 }
@@ -258,12 +257,12 @@ void shared_limit::on_restored() {
     has_worked_ = true;
     problem_.clear();
     if (client_.uses_main())
-        context_.log.warning_once(fmt::format(
+        context_.log.warning_once(std::format(
             "the broker refuses a connection for {}, so the worker uses its first; the limit "
             "can now be exceeded after a broker restart",
             option()));
     if (std::exchange(is_reported_, false))
-        context_.log.info(fmt::format("{} can be checked again", option()));
+        context_.log.info(std::format("{} can be checked again", option()));
 }
 
 void shared_limit::on_main_lost(const error& cause) {
@@ -277,7 +276,7 @@ void shared_limit::on_failure(const error& fault) {
     pool_.on_failure(clock::now());
     context_.pool.make_room(fault);
     const advice reason = explain(fault);
-    problem_ = fmt::format("cannot check {}: {}", option(), reason.problem);
+    problem_ = std::format("cannot check {}: {}", option(), reason.problem);
     const bool is_lasting =
         (is_channel_error(fault) && !is_away(fault)) || fault.code() == errc::channels_exhausted;
     if (!has_worked_ && is_lasting)
@@ -297,7 +296,7 @@ advice shared_limit::explain(const error& fault) const {
         return result;
     result.problem = printable(fault.reason()->text); // the broker's text names the queue
     if (fault.code() == reply_code::access_refused)
-        result.remedy = fmt::format("the user needs the configure and read permissions on the "
+        result.remedy = std::format("the user needs the configure and read permissions on the "
                                     "queues whose names start with '{}'",
                                     context.queue);
     else if (fault.code() == reply_code::not_found)
