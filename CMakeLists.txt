@@ -1,4 +1,4 @@
-cmake_minimum_required(VERSION 3.22...4.4)
+cmake_minimum_required(VERSION 4.4)
 project(taskwire VERSION 0.8.0 LANGUAGES CXX
     DESCRIPTION "AMQP 0-9-1 client for RabbitMQ work queues")
 

@@ -63,7 +63,7 @@ if(TASKWIRE_BUILD_FUZZ)
 endif()
 
 # Real fuzzing: 15 s a target, ten minutes with `tests/run.sh --long`, in a build of its own. One
-# build is enough, so not again under each sanitizer. Skipped where there is no clang 19.
+# build is enough, so not again under each sanitizer. Skipped where there is no clang 22.
 if(TASKWIRE_BUILD_TESTS AND NOT TASKWIRE_SANITIZE)
     taskwire_add_test(fuzz extra GROUP fuzz COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run.sh all
         PROPERTIES TIMEOUT 2700 SKIP_RETURN_CODE 69)

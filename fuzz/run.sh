@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Builds a fuzzer with clang 19 in build/fuzz and runs it with corpus, dictionary and limits.
+# Builds a fuzzer with clang 22 in build/fuzz and runs it with corpus, dictionary and limits.
 set -euo pipefail
 
 root=$(cd "$(dirname "$0")/.." && pwd)
@@ -23,8 +23,8 @@ END
 }
 
 prepare() { # prepare CMAKE-OPTION...
-    if ! command -v clang++-19 >/dev/null; then
-        echo "fuzz/run.sh: no clang++-19; tests/support/packages.sh build fuzz installs it" >&2
+    if ! command -v clang++-22 >/dev/null; then
+        echo "fuzz/run.sh: no clang++-22; tests/support/packages.sh build fuzz installs it" >&2
         return 69
     fi
     step build
@@ -96,9 +96,9 @@ coverage() { # coverage TARGET
     gather "$1"
     LLVM_PROFILE_FILE=$build/$1.profraw quietly "$build/$1.log" \
         "$build/fuzz/fuzz_$1" -runs=0 "$build/corpus/$1"
-    llvm-profdata-19 merge -o "$build/$1.profdata" "$build/$1.profraw"
+    llvm-profdata-22 merge -o "$build/$1.profdata" "$build/$1.profraw"
     echo "$1:"
-    llvm-cov-19 report "$build/fuzz/fuzz_$1" -instr-profile="$build/$1.profdata" "${judged[@]}" |
+    llvm-cov-22 report "$build/fuzz/fuzz_$1" -instr-profile="$build/$1.profdata" "${judged[@]}" |
         awk '/%/ && $10 != "0.00%" { printf "  %-26s %4d lines, %s\n", $1, $8, $10 }'
 }
 

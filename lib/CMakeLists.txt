@@ -144,7 +144,7 @@ if(WIN32)
 endif()
 add_library(taskwire::client ALIAS taskwire_client)
 set_target_properties(taskwire_client PROPERTIES EXPORT_NAME client POSITION_INDEPENDENT_CODE ON)
-target_compile_features(taskwire_client PUBLIC cxx_std_20)
+target_compile_features(taskwire_client PUBLIC cxx_std_23)
 target_include_directories(taskwire_client PUBLIC
     $<BUILD_INTERFACE:${CMAKE_CURRENT_SOURCE_DIR}>
     $<INSTALL_INTERFACE:${CMAKE_INSTALL_INCLUDEDIR}>)

@@ -39,7 +39,7 @@ set_target_properties(taskwire_proto PROPERTIES EXPORT_NAME proto POSITION_INDEP
 target_include_directories(taskwire_proto PUBLIC
     $<BUILD_INTERFACE:${CMAKE_CURRENT_SOURCE_DIR}>
     $<INSTALL_INTERFACE:${CMAKE_INSTALL_INCLUDEDIR}>)
-target_compile_features(taskwire_proto PUBLIC cxx_std_20)
+target_compile_features(taskwire_proto PUBLIC cxx_std_23)
 target_compile_definitions(taskwire_proto PRIVATE TASKWIRE_VERSION="${PROJECT_VERSION}")
 target_link_libraries(taskwire_proto PRIVATE $<BUILD_INTERFACE:taskwire_build>)
 

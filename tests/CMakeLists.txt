@@ -9,9 +9,6 @@ set(CMAKE_UNITY_BUILD ${TASKWIRE_UNITY_TESTS})
 set(taskwire_asan_lean
     ASAN_OPTIONS=quarantine_size_mb=1:thread_local_quarantine_size_kb=64:malloc_context_size=2)
 
-# GCC 12 inlines only one half of the pair with which Asio allocates coroutine frames.
-add_compile_options($<$<COMPILE_LANG_AND_ID:CXX,GNU>:-Wno-mismatched-new-delete>)
-
 # The programs of these folders measure or generate load, so they follow the build type.
 set(optimised_folders support simulation bench chaos)
 

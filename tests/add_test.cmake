@@ -22,6 +22,7 @@ endforeach()
 # Words for the tests' commands.
 set(python /usr/bin/python3) # Debian's: it finds python3-pika
 set(taskwire $<TARGET_FILE:taskwire-cli>)
+set(clang ${CMAKE_CURRENT_LIST_DIR}/support/clang++.sh)
 set(broker_sh ${CMAKE_CURRENT_LIST_DIR}/support/broker.sh)
 set(on_broker_sh ${CMAKE_CURRENT_LIST_DIR}/support/on_broker.sh)
 set(on_version_sh ${CMAKE_CURRENT_LIST_DIR}/support/on_version.sh)

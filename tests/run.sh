@@ -28,7 +28,8 @@ usage() {
 usage: tests/run.sh [--fast|--all|--extra|--group NAME|--rotation N] [OPTION...] [CTEST-OPTION...]
        tests/run.sh [OPTION...] TEST [CASE] [-- ARGUMENT...]
 
-Installs the Debian packages that are missing, builds with warnings as errors, and runs the tests.
+Checks the compiler and CMake, installs the Debian packages that are missing, builds with warnings
+as errors, and runs the tests.
 Tests that need a broker start a private RabbitMQ; one that is already running is left alone.
 
   --fast        unit tests and a short simulation, without a broker
@@ -150,8 +151,7 @@ build_of() { # build_of LABEL
     case $1:${TASKWIRE_TEST_LONG:-} in
     fast:* | default:*) echo unoptimised ;;
     asan:* | tsan:*) echo "$1" ;;
-    release:*) echo packaged ;;
-    chaos:* | *:1) echo optimised ;;
+    release:* | chaos:* | *:1) echo optimised ;;
     *) echo unoptimised ;;
     esac
 }
@@ -176,7 +176,7 @@ ctest_in() { # ctest_in BUILD LABEL-REGEX CTEST-OPTION...
     # schedule.cmake gives each test its share. Beyond four cores the shared broker is the limit.
     cores=$(nproc)
     ((cores <= 4)) || cores=4
-    $(launcher_of "$1") ctest --test-dir "$root/$(folder_of "$1")" "${selection[@]}" -j $((5 * cores)) \
+    ctest --test-dir "$root/$(folder_of "$1")" "${selection[@]}" -j $((5 * cores)) \
         "${@:3}" "${ctest_options[@]}"
 }
 
@@ -236,7 +236,7 @@ labels_in() { # labels_in BUILD
 }
 
 run_groups() {
-    local build labels later_builds=(tsan optimised packaged asan)
+    local build labels later_builds=(tsan optimised asan)
     # The suites of the first build leave a third of the CPU time idle, which the later builds use.
     if [[ $(labels_in unoptimised) && ! $sanitizer$reruns_failed${ctest_options[*]} ]]; then
         for build in "${later_builds[@]}"; do
@@ -263,7 +263,7 @@ run_single_test() { # run_single_test TEST [CASE]
     "$root/tests/support/packages.sh" build fast-tests test-libraries
     configure_tests "$configured"
     if ! label=$("${script[@]}" label "$root/$(folder_of "$configured")" "$1" '' 2>/dev/null); then
-        configured=packaged # benchmark guards and packages exist only there
+        configured=optimised # benchmark guards and packages exist only there
         configure_tests "$configured"
         label=$("${script[@]}" label "$root/$(folder_of "$configured")" "$1" '')
     fi
@@ -275,8 +275,7 @@ run_single_test() { # run_single_test TEST [CASE]
     # shellcheck disable=SC2086 # a list of targets
     compile "$build" $programs
     step_done "$(folder_of "$build"), no warnings"
-    # shellcheck disable=SC2046 # a list of words
-    exec $(launcher_of "$build") "${script[@]}" run "$root/$(folder_of "$build")" "$1" "${2:-}" \
+    exec "${script[@]}" run "$root/$(folder_of "$build")" "$1" "${2:-}" \
         "${test_arguments[@]}"
 }
 
@@ -301,4 +300,5 @@ run_tiers_and_groups() {
 }
 
 parse_options "$@"
+"$root/tests/support/toolchain.sh"
 if ((${#test_and_case[@]} > 0)); then run_single_test "${test_and_case[@]}"; else run_tiers_and_groups; fi

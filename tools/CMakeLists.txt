@@ -22,9 +22,6 @@ endif()
 
 # The benchmarks measure the tools at -O2, and -O3 takes longer to compile.
 string(REPLACE -O3 -O2 CMAKE_CXX_FLAGS_RELEASE "${CMAKE_CXX_FLAGS_RELEASE}")
-# GCC 12 inlines only one of Asio's operators new and delete for coroutine frames, and then warns
-# that they do not match.
-add_compile_options($<$<CXX_COMPILER_ID:GNU>:-Wno-mismatched-new-delete>)
 
 include(folders.cmake)
 

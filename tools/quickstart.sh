@@ -72,7 +72,7 @@ start_build() {
         -DTASKWIRE_PROGRAM_ONLY=ON -DTASKWIRE_UNITY_BUILD=ON
     NINJA_STATUS='[%f/%t] ' ninja -C "$build" taskwire-cli </dev/null >"$build/build.log" 2>&1 &
     build_pid=$!
-    step_done "the compiler is installed, and the build has started"
+    step_done "the libraries are installed, and the build has started"
 }
 
 finish_build() {
@@ -234,6 +234,7 @@ main() {
         *) usage >&2 && exit 64 ;;
         esac
     done
+    [[ $tools ]] || "$root/tests/support/toolchain.sh"
     temp=$(mktemp -d)
     trap clean_up EXIT
     trap 'exit 130' INT

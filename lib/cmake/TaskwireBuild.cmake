@@ -1,12 +1,7 @@
 # What every target of this tree shares: the language level, the warnings and the sanitizers.
 
 add_library(taskwire_build INTERFACE)
-# The programs are C++23. The libraries alone, and their headers always, need only C++20.
-if(TASKWIRE_BUILD_TOOLS OR TASKWIRE_BUILD_CODEGEN OR TASKWIRE_BUILD_FUZZ)
-    target_compile_features(taskwire_build INTERFACE cxx_std_23)
-else()
-    target_compile_features(taskwire_build INTERFACE cxx_std_20)
-endif()
+target_compile_features(taskwire_build INTERFACE cxx_std_23)
 if(MSVC) # and clang-cl
     target_compile_options(taskwire_build INTERFACE /W4 /permissive- /utf-8 /bigobj
         $<$<BOOL:${TASKWIRE_WERROR}>:/WX>
@@ -26,21 +21,23 @@ if(CMAKE_UNITY_BUILD AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
     target_compile_options(taskwire_build INTERFACE -Wno-subobject-linkage)
 endif()
 # On ARM, GCC prints a note wherever its calling convention differs from that of GCC 6 or 9.
+# GCC also inlines only one of Asio's operators new and delete for coroutine frames, and then warns
+# that they do not match.
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
-    target_compile_options(taskwire_build INTERFACE -Wno-psabi)
+    target_compile_options(taskwire_build INTERFACE -Wno-psabi -Wno-mismatched-new-delete)
 endif()
-# At -O3, GCC 12 falsely reports an overlap in "x" + std::string (GCC bugs 105329 and 105651).
-if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_CXX_COMPILER_VERSION MATCHES "^12[.]")
-    target_compile_options(taskwire_build INTERFACE $<$<CONFIG:Release>:-Wno-restrict>)
+# In position-independent code, GCC would not inline a function that a shared library could replace.
+if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
+    target_compile_options(taskwire_build INTERFACE
+        $<$<BOOL:$<TARGET_PROPERTY:POSITION_INDEPENDENT_CODE>>:-fno-semantic-interposition>)
 endif()
 if(TASKWIRE_SANITIZE)
     target_compile_options(taskwire_build INTERFACE
         -fsanitize=${TASKWIRE_SANITIZE} -fno-omit-frame-pointer -fno-sanitize-recover=all)
     target_link_options(taskwire_build INTERFACE -fsanitize=${TASKWIRE_SANITIZE})
-    # With sanitizers GCC 12 warns wrongly about memory that Asio has allocated or initialised.
+    # As GCC's manual says, sanitizers cause false reports of this warning.
     if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
-        target_compile_options(taskwire_build INTERFACE
-            -Wno-maybe-uninitialized -Wno-mismatched-new-delete)
+        target_compile_options(taskwire_build INTERFACE -Wno-maybe-uninitialized)
     endif()
     # GCC warns that its thread sanitizer does not see Asio's fences; it sees the locks beside them.
     if(TASKWIRE_SANITIZE MATCHES "thread" AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")

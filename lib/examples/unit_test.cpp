@@ -44,8 +44,8 @@ TEST_CASE("every order is billed, wherever the connection is lost") {
         broker.supervise([&] { bill_orders(broker.options(), is_done); });
 
         const auto invoices = broker.bodies("invoices"); // duplicates are allowed
-        return std::ranges::count(invoices, "invoice for tea") >= 1 &&
-               std::ranges::count(invoices, "invoice for milk") >= 1;
+        return std::ranges::contains(invoices, std::string{"invoice for tea"}) &&
+               std::ranges::contains(invoices, std::string{"invoice for milk"});
     });
     CHECK(result);
 }

@@ -1,5 +1,7 @@
 #pragma once
 
+#include <taskwire/toolchain.hpp>
+
 // The parts of Asio that the client uses.
 
 #include <asio/any_io_executor.hpp>

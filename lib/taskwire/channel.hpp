@@ -78,12 +78,10 @@ class channel {
     /// Completes with (error, reply<Method>). Requests of a channel are sent one at a time, each
     /// after the reply to the last.
     template <proto::requestable Method, class Token = asio::use_awaitable_t<>>
-        requires detail::co_await_safe<Method>
     auto request(const Method& method, Token&& token = {}) const;
 
     /// Completes with (settle_result) for acknowledgements, once they are queued.
     template <proto::sendable Method, class Token = asio::use_awaitable_t<>>
-        requires detail::co_await_safe<Method>
     auto send(const Method& method, Token&& token = {}) const;
 
     /// Publishes without a confirm, and never as `mandatory`; a `publisher` reports both. Completes
@@ -125,13 +123,11 @@ class channel {
 };
 
 template <proto::requestable Method, class Token>
-    requires detail::co_await_safe<Method>
 auto channel::request(const Method& method, Token&& token) const {
     return detail::request(handle_.core(), method, std::forward<Token>(token));
 }
 
 template <proto::sendable Method, class Token>
-    requires detail::co_await_safe<Method>
 auto channel::send(const Method& method, Token&& token) const {
     return detail::initiate_value<settle_result>(handle_.core(), std::forward<Token>(token),
                                                  [method](detail::channel_core& self,

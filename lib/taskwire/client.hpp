@@ -49,7 +49,6 @@ class client : public detail::settling<client> {
     /// settled by `ack`, `nack` or `reject`; it stays locked until then, or until the connection
     /// ends.
     template <proto::requestable Method, class Token = asio::use_awaitable_t<>>
-        requires detail::co_await_safe<Method>
     auto request(const Method& method, Token&& token = {}) const {
         return detail::request(handle_.core(), method, std::forward<Token>(token));
     }

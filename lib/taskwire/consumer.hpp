@@ -69,8 +69,8 @@ class consumer : public detail::settling<consumer> {
     /// cancel this operation is to drain.
     template <std::invocable<const delivery&> Handler, class Token = asio::use_awaitable_t<>>
     auto run(Handler&& handler, const run_options& options = {}, Token&& token = {}) const {
-        return start_run<Handler>({std::forward<Handler>(handler), get_executor()}, options,
-                                  std::forward<Token>(token));
+        return start_run({std::forward<Handler>(handler), get_executor()}, options,
+                         std::forward<Token>(token));
     }
     /// Like `run`, but calls `handler(std::span<const delivery>)` for batches, and sends no
     /// replies. A batch that throws is retried in place. After three failures, or one of
@@ -80,8 +80,8 @@ class consumer : public detail::settling<consumer> {
               class Token = asio::use_awaitable_t<>>
     auto run_batches(Handler&& handler, const batch_options& batching = {},
                      const run_options& options = {}, Token&& token = {}) const {
-        return start_run<Handler>({std::forward<Handler>(handler), get_executor(), batching},
-                                  options, std::forward<Token>(token));
+        return start_run({std::forward<Handler>(handler), get_executor(), batching}, options,
+                         std::forward<Token>(token));
     }
     /// Ends `run`: takes no more deliveries, finishes those that `run_options::on_drain` names, and
     /// closes. Completes with (error): errc::drain_timed_out after `drain_timeout`. Without a `run`
@@ -164,7 +164,6 @@ class consumer : public detail::settling<consumer> {
     /// come first. A `client` restores what it declares or binds, as with `client::request`.
     /// Completes with (error, reply<Method>).
     template <proto::requestable Method, class Token = asio::use_awaitable_t<>>
-        requires detail::co_await_safe<Method>
     auto request(const Method& method, Token&& token = {}) const {
         return detail::request(handle_.core(), method, std::forward<Token>(token));
     }
@@ -188,7 +187,7 @@ class consumer : public detail::settling<consumer> {
 
   private:
     friend class detail::settling<consumer>;
-    template <class Handler, class Token>
+    template <class Token>
     auto start_run(detail::any_handler handler, const run_options& options, Token&& token) const;
     template <class Method, class Token>
     auto settle(delivery_id which, const Method& method, Token&& token) const {
@@ -265,11 +264,9 @@ auto consumer::next_within(duration longest, Token&& token) const {
         });
 }
 
-template <class Handler, class Token>
+template <class Token>
 auto consumer::start_run(detail::any_handler handler, const run_options& options,
                          Token&& token) const {
-    static_assert(!detail::is_plain_awaitable<Token> || detail::survives_co_await<Handler>,
-                  "GCC 12 may destroy this handler twice: put it into a variable, and pass that");
     return detail::initiate<>(
         handle_.core(), std::forward<Token>(token),
         [from = handle_, options, erased = std::move(handler)](

@@ -2,6 +2,8 @@
 
 #include <cstdint>
 
+#include <taskwire/toolchain.hpp>
+
 namespace taskwire {
 
 /// What a connection has done so far, or a client on all its connections; all as of one instant.

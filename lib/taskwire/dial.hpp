@@ -75,9 +75,7 @@ namespace detail {
 
 template <class Coroutine>
 asio::awaitable<void> await_dial(std::shared_ptr<Coroutine> open, dial_attempt attempt) {
-    auto opening = (*open)(attempt.where()); // GCC 12 would destroy a copied endpoint twice below
-    auto opened = co_await std::move(opening);
-    attempt.connected(std::move(opened));
+    attempt.connected(co_await (*open)(attempt.where()));
 }
 
 void spawn_dial(asio::awaitable<void> dialling, const dial_attempt& attempt);

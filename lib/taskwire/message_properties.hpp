@@ -17,8 +17,6 @@ namespace taskwire {
 ///     taskwire::message_properties properties;
 ///     properties.message_id = "order-" + std::to_string(number);
 ///     properties.headers.append("customer", 7);
-///
-/// It is not an aggregate, because GCC 12 destroys one twice in the operand of `co_await`.
 class TASKWIRE_OWNER message_properties {
   public:
     /// No property is set.

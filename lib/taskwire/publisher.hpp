@@ -72,7 +72,6 @@ class publisher : public detail::settling<publisher> {
     /// as with `client::request`. A refusal by the broker closes the channel, and with it the
     /// publisher, unless a `client` keeps that. Completes with (error, reply<Method>).
     template <proto::requestable Method, class Token = asio::use_awaitable_t<>>
-        requires detail::co_await_safe<Method>
     auto request(const Method& method, Token&& token = {}) const {
         return detail::request(handle_.core(), method, std::forward<Token>(token));
     }

@@ -3,6 +3,8 @@
 #include <chrono>
 #include <cstddef>
 
+#include <taskwire/toolchain.hpp>
+
 namespace taskwire {
 
 /// Limits of an `rpc_client`.

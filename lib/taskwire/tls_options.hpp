@@ -4,6 +4,7 @@
 #include <string>
 
 #include <taskwire/proto/sasl.hpp>
+#include <taskwire/toolchain.hpp>
 
 struct ssl_ctx_st; // OpenSSL's SSL_CTX
 

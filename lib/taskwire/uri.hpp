@@ -6,6 +6,8 @@
 #include <string_view>
 #include <vector>
 
+#include <taskwire/toolchain.hpp>
+
 namespace taskwire {
 
 /// The options in the query part of an AMQP URI; nullopt or empty when the URI does not have them.

@@ -3,6 +3,8 @@
 #include <type_traits>
 #include <utility>
 
+#include <taskwire/toolchain.hpp>
+
 namespace taskwire {
 
 /// The token that `with_reason` returns.

@@ -6,6 +6,8 @@
 #include <string_view>
 #include <type_traits>
 
+#include <taskwire/toolchain.hpp>
+
 namespace taskwire {
 namespace detail {
 

@@ -2,16 +2,12 @@
 
 #include <concepts>
 #include <cstdint>
+#include <format>
 #include <functional>
 #include <string>
 #include <string_view>
 #include <type_traits>
 #include <utility>
-#include <version>
-
-#if defined(__cpp_lib_format)
-#include <format>
-#endif
 
 #include <taskwire/lifetime.hpp>
 
@@ -68,9 +64,7 @@ class delivery_mode_value {
 template <>
 struct std::hash<taskwire::text_view> : std::hash<std::string_view> {};
 
-#if defined(__cpp_lib_format)
 template <>
 struct std::formatter<taskwire::text_view> : std::formatter<std::string_view> {};
 template <>
 struct std::formatter<taskwire::delivery_mode_value> : std::formatter<std::uint8_t> {};
-#endif

@@ -1,5 +1,7 @@
 #pragma once
 
+#include <taskwire/toolchain.hpp>
+
 /// Attributes with which clang and MSVC warn of a view that outlives its owner. Other compilers get
 /// none.
 

@@ -3,6 +3,8 @@
 #include <string>
 #include <string_view>
 
+#include <taskwire/toolchain.hpp>
+
 namespace taskwire {
 
 /// `text` with '?' for each byte that must not reach a terminal or a log: control characters and

@@ -5,7 +5,9 @@
 #include <cstdint>
 #include <string_view>
 
-/// Always inlines a visitor: without this, GCC 12's code at -O2 is 2.4 times slower.
+#include <taskwire/toolchain.hpp>
+
+/// Always inlines a visitor: GCC's own limits at -O2 would leave a call for each field.
 #if defined(_MSC_VER)
 #define TASKWIRE_INLINE __forceinline
 #else

@@ -191,7 +191,7 @@ def print_tables(results: dict[str, Rounds], options: argparse.Namespace) -> Non
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("build", help="an optimised build folder, such as build/tests-packaged")
+    parser.add_argument("build", help="an optimised build folder, such as build/tests-optimised")
     parser.add_argument("--baseline", metavar="BUILD", help="also compare with the programs of this build")
     parser.add_argument("--targets", nargs="+", choices=COUNTS, default=list(COUNTS))
     parser.add_argument("--modes", nargs="+", choices=["consume", "publish"], default=["consume", "publish"])

@@ -3,7 +3,7 @@
 
     peers.py [options] FOLDER
 
-FOLDER holds the built programs of this folder (build/tests-packaged/tests/bench). The peers are Debian's
+FOLDER holds the built programs of this folder (build/tests-optimised/tests/bench). The peers are Debian's
 and npm's; one that is missing is skipped, and it is said what to install. In each round every
 client runs once, so that what the machine does meanwhile hits all alike: read the ratios. The
 client has one core, the sink or RabbitMQ another.

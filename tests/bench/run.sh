@@ -6,14 +6,14 @@ root=$(cd "$(dirname "$0")/../.." && pwd)
 . "$root/tests/support/steps.sh"
 . "$root/tests/support/builds.sh"
 bench=$root/tests/bench
-build=$root/$(folder_of packaged)
+build=$root/$(folder_of optimised)
 
 step packages
 "$root/tests/support/packages.sh" build extra-tests peers
 step_done "everything is installed"
 step build
-configure packaged -DTASKWIRE_EXTRA_TESTS=ON
-compile packaged taskwire-cli taskwire_bench_{blocking,client,loop,rabbitmqc,sink}
+configure optimised -DTASKWIRE_EXTRA_TESTS=ON
+compile optimised taskwire-cli taskwire_bench_{blocking,client,loop,rabbitmqc,sink}
 quietly "$build/build.log" ctest --test-dir "$build" -R '^broker-install@4.3$'
 step_done "${build#"$root"/}"
 

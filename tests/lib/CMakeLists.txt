@@ -1,6 +1,6 @@
 # The URI parser depends on std only, so its test builds it without the rest of the client.
 add_executable(uri_test uri_test.cpp ${PROJECT_SOURCE_DIR}/lib/taskwire/uri.cpp)
-target_include_directories(uri_test PRIVATE ${PROJECT_SOURCE_DIR}/lib)
+target_include_directories(uri_test PRIVATE ${PROJECT_SOURCE_DIR}/lib ${PROJECT_SOURCE_DIR}/proto)
 target_link_libraries(uri_test PRIVATE taskwire_test_main)
 taskwire_add_test(lib.uri fast COMMAND uri_test)
 
@@ -69,7 +69,7 @@ add_custom_command(OUTPUT enum_names.cpp
 target_sources(values_test PRIVATE enum_names.cpp)
 
 list(TRANSFORM include_folders PREPEND -I)
-taskwire_add_test(lib.dangling-views extra COMMAND clang++-19 -std=c++20 -fsyntax-only
+taskwire_add_test(lib.dangling-views extra COMMAND ${clang} -std=c++23 -fsyntax-only
     -Xclang -verify ${include_folders} ${CMAKE_CURRENT_SOURCE_DIR}/dangling_views.cpp)
 
 taskwire_add_test(lib.field-types extra COMMAND ${python}

@@ -12,7 +12,7 @@ void dangling() {
     const auto key = next().routing_key();       // expected-warning {{temporary}}
     const auto headers = next().headers();       // expected-warning {{temporary}}
     const auto properties = next().properties(); // expected-warning {{temporary}}
-    // expected-warning@+1 2 {{will be destroyed}}
+    // expected-warning@+1 {{will be destroyed}}
     const taskwire::table_view fields = taskwire::table{};
     // expected-warning@+1 {{temporary}}
     const taskwire::spec::basic::properties view = make_properties();

@@ -66,7 +66,8 @@ TEST_SUITE("tls") {
             const char* text;
         };
         for (const auto& [certificate, host, expected, text] : {
-                 row{"server", "127.0.0.1", {}, ""}, row{"server", "localhost", {}, ""},
+                 row{"server", "127.0.0.1", {}, ""},
+                 row{"server", "localhost", {}, ""},
                  row{"name-only", "localhost", {}, ""},
                  row{"name-only", "127.0.0.1", errc::certificate_wrong_name,
                      "it is for DNS:localhost"},

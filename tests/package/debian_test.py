@@ -4,7 +4,6 @@ import shutil
 import time
 import unittest
 
-from harness.long_form import LONG
 from harness.paths import BUILD, SOURCE
 from package_support import PackageCase, inside, run
 
@@ -52,7 +51,7 @@ class Debian(PackageCase):
 
     def live_through(self, suite):
         root = self.new_root(suite)
-        for each in (*self.packages, SOURCE / "lib/examples/overview.cpp"):
+        for each in self.packages:
             shutil.copy(each, root / "tmp")
 
         def shell(line):
@@ -64,10 +63,6 @@ class Debian(PackageCase):
         self.assertEqual(shell(f"taskwire worker -q --once {self.queue} echo hello {{}}"), "hello world\n")
         print(f"{suite}: three commands, {time.monotonic() - begun:.1f} s")
         shell("apt-get -y install ./libtaskwire-dev_*.deb")
-        if LONG:  # a compiler takes a minute to install
-            shell("apt-get -y install --no-install-recommends g++ pkgconf")
-            shell("c++ -std=c++20 overview.cpp $(pkg-config --cflags --libs taskwire)")
-            self.assertEqual(shell('./a.out "$AMQP_URL"'), "confirmed\nhello\n")
         shell("apt-get -y remove taskwire libtaskwire-dev")
         self.assertEqual(shell("find /usr /etc -name '*taskwire*'"), "")
 

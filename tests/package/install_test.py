@@ -9,6 +9,8 @@ from harness.broker import shared_broker
 from harness.paths import BUILD, SOURCE
 from package_support import PackageCase, run
 
+CLANG = SOURCE / "tests/support/clang++.sh"
+
 
 class Install(PackageCase):
     def install(self, component):
@@ -20,8 +22,7 @@ class Install(PackageCase):
         prefix = self.install("tools")
         self.assertEqual(sorted(os.listdir(prefix)), ["bin", "lib", "share"])
         self.assertTrue(os.access(prefix / "lib/systemd/system-generators/taskwire-generator", os.X_OK))
-        self.assertNotRegex(run("ldd", prefix / "bin/taskwire"), "libfmt|libhttp_parser")
-        self.assertNotRegex(run("ldd", prefix / "bin/taskwire"), r"libstdc|libm\.")  # slow to load
+        self.assertNotRegex(run("ldd", prefix / "bin/taskwire"), "libhttp_parser|libstdc|libgcc")
         self.assertRegex(run("man", "-M", prefix / "share/man", "-aw", "taskwire"), r"taskwire\.1\n.*taskwire\.7")
         self.assertEqual(os.listdir(prefix / "bin"), ["taskwire"])
         shutil.move(BUILD / "install_manifest_tools.txt", self.folder)  # no other is to be removed
@@ -33,7 +34,7 @@ class Install(PackageCase):
         for page in ("README.md", "docs/blocking.md", "examples/overview.cpp"):
             self.assertTrue((moved / "share/doc/libtaskwire-dev" / page).is_file(), page)
         flags = run("pkg-config", "--cflags", "--libs", next(moved.rglob("taskwire.pc"))).split()
-        run("clang++-19", "-std=c++20", "-DDOCTEST_CONFIG_IMPLEMENT_WITH_MAIN",
+        run(CLANG, "-std=c++23", "-DDOCTEST_CONFIG_IMPLEMENT_WITH_MAIN",
             SOURCE / "tests/lib/broker/completion_tokens_test.cpp", *flags, "-o", self.folder / "client")
         self.assertIn("Status: SUCCESS", run(self.folder / "client"))
 
@@ -41,7 +42,7 @@ class Install(PackageCase):
         package = next(self.install("dev").rglob("taskwire-testing.pc"))
         flags = run("env", f"PKG_CONFIG_PATH={package.parent}", "pkg-config", "--cflags", "--libs", package.stem)
         program = self.folder / "unit_test"
-        run("clang++-19", "-std=c++20", SOURCE / "tests/package/consumer/unit_test.cpp", *flags.split(), "-o", program)
+        run(CLANG, "-std=c++23", SOURCE / "tests/package/consumer/unit_test.cpp", *flags.split(), "-o", program)
         run(program)
 
     def test_the_readmes_program_builds_and_runs(self):

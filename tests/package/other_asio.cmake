@@ -17,5 +17,5 @@ execute_process(COMMAND pkg-config --cflags --libs ${package} OUTPUT_VARIABLE fl
     COMMAND_ERROR_IS_FATAL ANY)
 separate_arguments(flags UNIX_COMMAND "${flags}")
 refused("needs_an_archive_built_with.*standalone_asio<109903>"
-    ${COMPILER} -std=c++20 -I ${WORK}/other ${WORK}/other/main.cpp -o ${WORK}/other/main ${flags}
+    ${COMPILER} -std=c++23 -I ${WORK}/other ${WORK}/other/main.cpp -o ${WORK}/other/main ${flags}
     -ffunction-sections -fdata-sections -Wl,--gc-sections)

@@ -21,7 +21,7 @@ void build(spec::basic::publish& method, spec::basic::properties& properties, sp
 
 
 def errors_of(statements):
-    done = subprocess.run([COMPILER, "-std=c++20", "-fsyntax-only", f"-I{SOURCE}/proto", "-xc++", "-"],
+    done = subprocess.run([COMPILER, "-std=c++23", "-fsyntax-only", f"-I{SOURCE}/proto", "-xc++", "-"],
                           input=PROGRAM % statements, capture_output=True, text=True, timeout=300)
     return done.stderr if done.returncode != 0 else ""
 

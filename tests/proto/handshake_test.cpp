@@ -28,7 +28,7 @@ TEST_CASE("a login with PLAIN") {
     login()
         .expect("0 connection.start-ok client_properties={product=S:taskwire "
                 "version=S:" TASKWIRE_VERSION " "
-                "platform=S:C++20 information=S:AMQP 0-9-1 client for work queues "
+                "platform=S:C++23 information=S:AMQP 0-9-1 client for work queues "
                 "capabilities=F:{publisher_confirms=t:1 exchange_exchange_bindings=t:1 "
                 "basic.nack=t:1 consumer_cancel_notify=t:1 connection.blocked=t:1 "
                 "authentication_failure_close=t:1}} mechanism=PLAIN "
@@ -54,7 +54,7 @@ TEST_CASE("our own properties and the connection's name are announced") {
     login(options)
         .expect("0 connection.start-ok client_properties={product=S:my tool x=I:1 "
                 "version=S:" TASKWIRE_VERSION
-                " platform=S:C++20 information=S:AMQP 0-9-1 client for work queues "
+                " platform=S:C++23 information=S:AMQP 0-9-1 client for work queues "
                 "connection_name=S:worker 7 capabilities=F:{...")
         .server(method(0, spec::connection::tune{2047, 131072, 60}))
         .expect(tuned)

@@ -316,7 +316,6 @@ TEST_CASE("shuffled endpoints are tried in an order that the seed decides, each 
     recovery_options options;
     options.endpoint_count = 3;
     options.shuffle_endpoints = true;
-    // Strings, because GCC 12.2 orders vectors of unsigned numbers wrongly on big-endian machines.
     std::set<std::string> orders;
     for (std::uint64_t seed = 0; seed < 100; ++seed) {
         recovery machine{options, seed};

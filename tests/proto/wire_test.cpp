@@ -28,10 +28,9 @@ std::string encoded(const Method& method) {
     return bytes;
 }
 
-/// The error for bytes that cannot be decoded. Not inlined: GCC 12 at -O2 would know their number
-/// and warn of reads that never happen.
+/// The error for bytes that cannot be decoded.
 template <class Method>
-[[gnu::noinline]] errc fault_of(std::string_view bytes) {
+errc fault_of(std::string_view bytes) {
     wire::reader in{bytes};
     Method read;
     const bool decoded = wire::decode(in, read);

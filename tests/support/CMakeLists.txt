@@ -8,6 +8,8 @@ target_compile_definitions(taskwire_test_main PUBLIC DOCTEST_CONFIG_USE_STD_HEAD
 # From clang 22 on, doctest would name test cases by their lines, which collide in a unity build.
 target_compile_definitions(taskwire_test_main PUBLIC
     $<$<CXX_COMPILER_ID:Clang,AppleClang>:DOCTEST_COUNTER=__COUNTER__>)
+# With clang, Debian's doctest includes <ciso646>, which has a #warning in GCC 16's library.
+target_compile_options(taskwire_test_main PUBLIC $<$<CXX_COMPILER_ID:Clang>:-Wno-cpp>)
 
 find_program(TASKWIRE_BASH bash REQUIRED) # Windows does not run a script by its name
 taskwire_add_test(certificates fast

@@ -1,5 +1,5 @@
-# Sourced by tests/run.sh and tools/package.sh: how the builds are configured and compiled.
-# A BUILD is unoptimised, optimised, packaged, asan or tsan.
+# Sourced by tests/run.sh: how the builds are configured and compiled.
+# A BUILD is unoptimised, optimised, asan or tsan.
 # shellcheck shell=bash
 : "${root:?}"
 
@@ -10,8 +10,6 @@ common_options=(-G Ninja -DTASKWIRE_BUILD_TESTS=ON -DTASKWIRE_BUILD_CODEGEN=ON -
     -DTASKWIRE_UNITY_BUILD=ON -DTASKWIRE_UNITY_TESTS=ON -DTASKWIRE_RABBITMQ_ROOTS="$root/build/rabbitmq")
 # Programs that are measured, packaged or put under load are built like a release.
 release_options=(-DCMAKE_BUILD_TYPE=RelWithDebInfo '-DCMAKE_CXX_FLAGS_RELWITHDEBINFO=-O2 -g1 -DNDEBUG')
-# Packages are built by Debian's own compiler: a newer one's archives need a newer libstdc++.
-debian_compiler=/usr/bin/g++
 # All else aims at a short build.
 quick_options=(-DCMAKE_BUILD_TYPE=Debug -DTASKWIRE_PRECOMPILE=ON
     -DCMAKE_EXE_LINKER_FLAGS=-fuse-ld=mold)
@@ -30,7 +28,6 @@ configure() { # configure BUILD CMAKE-OPTION...
     case $1 in
     unoptimised) options=("${quick_options[@]}" -DCMAKE_CXX_FLAGS_DEBUG=-O0) ;;
     optimised) options=("${release_options[@]}") ;;
-    packaged) options=("${release_options[@]}" -DCMAKE_CXX_COMPILER="$debian_compiler") ;;
     *) options=("${quick_options[@]}" '-DCMAKE_CXX_FLAGS_DEBUG=-O0 -g1'
         -DTASKWIRE_SANITIZE="${sanitizers[$1]}") ;;
     esac
@@ -64,10 +61,4 @@ await_background_builds() {
 stop_background_builds() {
     jobs -pr | xargs -r kill
     await_background_builds
-}
-
-# Prints the words that precede a command which runs the programs of a build.
-launcher_of() { # launcher_of BUILD
-    # GCC 12's thread sanitizer cannot place its shadow where kernels randomise widely.
-    if [[ $1 == tsan ]] && setarch -R true 2>/dev/null; then echo setarch -R; fi
 }

@@ -7,7 +7,7 @@ usage() {
 usage: packages.sh SET...
        packages.sh -- PACKAGE...
 
-  build    compiler, CMake and the libraries of the client and its tools
+  build    Ninja, and the libraries of the client and its tools
   broker   RabbitMQ, for a private node; its system service is not started
   fast-tests, default-tests, extra-tests
            what each tier of tests/run.sh needs besides; a tier includes those before it
@@ -16,9 +16,8 @@ usage: packages.sh SET...
   docs     Doxygen and Sphinx, for the CMake target `docs`
   packaging what cpack needs for Debian packages
   recipes  Go, PostgreSQL and npm, for the programs in the manual
-  arm64    the cross compiler
   matrix   what the tests with other compilers share
-  fuzz     clang 19 with libFuzzer, and what reads its coverage
+  fuzz     clang 22 with libFuzzer, and what reads its coverage
   peers    the clients and tools that tests/bench/peers.py and handlers.py compare with
   captures what recording tests/data/captures anew needs besides
 
@@ -34,7 +33,7 @@ node_packages() {
 packages_of() {
     case $1 in
     build)
-        echo g++ cmake ninja-build libasio-dev libssl-dev libcli11-dev \
+        echo binutils libc6-dev ninja-build libasio-dev libssl-dev libcli11-dev \
             libhttp-parser-dev libutfcpp-dev nlohmann-json3-dev
         ;;
     broker) echo rabbitmq-server ;;
@@ -50,10 +49,10 @@ packages_of() {
         packages_of test-libraries
         packages_of other-brokers
         packages_of docs
-        echo strace valgrind clang-format-19 clang-tidy-19 faketime shellcheck flake8 mypy lowdown \
+        echo strace valgrind clang-format-22 clang-tidy-22 faketime shellcheck flake8 mypy lowdown \
             man-db zsh fish lintian busybox-static python3-kubernetes python3-yaml git iproute2 \
             prometheus microsocks tinyproxy-bin socat nodejs php-cli ruby perl tmux python3-croniter \
-            softhsm2 libengine-pkcs11-openssl
+            softhsm2 libengine-pkcs11-openssl g++-12
         ;;
     docs) echo doxygen python3-sphinx python3-myst-parser furo ;;
     packaging) echo dpkg-dev file ;;
@@ -61,16 +60,15 @@ packages_of() {
         echo golang-go postgresql
         node_packages
         ;;
-    arm64) echo g++-aarch64-linux-gnu ;;
-    matrix) echo g++-11 doctest-dev openssl debootstrap python3-pika microsocks tinyproxy-bin socat ;;
-    fuzz) echo clang-19 libclang-rt-19-dev llvm-19 ;;
+    matrix) echo doctest-dev openssl debootstrap python3-pika microsocks tinyproxy-bin socat ;;
+    fuzz) echo clang-22 libclang-rt-22-dev llvm-22 ;;
     peers)
         echo librabbitmq-dev golang-go golang-github-rabbitmq-amqp091-go-dev python3-pika \
             amqp-tools strace valgrind python3-celery parallel time
         node_packages
         ;;
     captures)
-        echo g++ tshark python3-pika python3-amqp amqp-tools ruby-bunny librabbitmq-dev golang-go \
+        echo tshark python3-pika python3-amqp amqp-tools ruby-bunny librabbitmq-dev golang-go \
             golang-github-rabbitmq-amqp091-go-dev
         ;;
     *) echo "packages.sh: no package set '$1'" >&2 && return 64 ;;

@@ -30,8 +30,9 @@ set(CPACK_DEBIAN_DEV_PACKAGE_NAME libtaskwire-dev)
 set(CPACK_DEBIAN_DEV_PACKAGE_SECTION libdevel)
 set(CPACK_DEBIAN_DEV_PACKAGE_DEPENDS libssl-dev)
 set(CPACK_DEBIAN_DEV_DESCRIPTION
-    "The headers and static libraries of the client for C++20 and Asio, with
-an in-process broker for unit tests, and packages for CMake and pkg-config.")
+    "The headers and static libraries of the client for C++23 and Asio, with
+an in-process broker for unit tests, and packages for CMake and pkg-config.
+They need GCC 16, or clang 22 with its standard library.")
 
 set(CPACK_DEBIAN_DOC_PACKAGE_NAME taskwire-doc)
 set(CPACK_DEBIAN_DOC_PACKAGE_SECTION doc)

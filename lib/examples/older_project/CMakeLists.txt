@@ -1,4 +1,4 @@
-cmake_minimum_required(VERSION 3.22)
+cmake_minimum_required(VERSION 4.4)
 project(older_project LANGUAGES C CXX) # a C project needs CXX too
 set(CMAKE_CXX_STANDARD 11)
 if(NOT TARGET taskwire::client) # FetchContent provides it too
@@ -7,7 +7,7 @@ endif()
 find_package(Threads REQUIRED)
 
 add_library(events STATIC events.cpp)
-set_target_properties(events PROPERTIES CXX_STANDARD 20)
+set_target_properties(events PROPERTIES CXX_STANDARD 23)
 target_link_libraries(events PRIVATE taskwire::client)
 
 add_executable(server server.cpp)

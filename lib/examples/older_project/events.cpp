@@ -1,4 +1,4 @@
-// The only file of the project that is compiled as C++20. No exception may leave it.
+// The only file of the project that is compiled as C++23. No exception may leave it.
 #include "events.h"
 
 #include <atomic>

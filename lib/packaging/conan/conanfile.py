@@ -11,7 +11,7 @@ from conan.tools.files import copy
 
 class Taskwire(ConanFile):
     name = "taskwire"
-    description = "AMQP 0-9-1 client for RabbitMQ, for C++20"
+    description = "AMQP 0-9-1 client for RabbitMQ, for C++23"
     package_type = "static-library"
     settings = "os", "arch", "compiler", "build_type"
     options: Any = {"asio": ["standalone", "boost"]}  # Conan replaces it by the chosen values
@@ -35,7 +35,7 @@ class Taskwire(ConanFile):
         self.requires("openssl/[>=3 <5]")
 
     def validate(self) -> None:
-        check_min_cppstd(self, 20)
+        check_min_cppstd(self, 23)
 
     def layout(self) -> None:
         cmake_layout(self)

@@ -4,6 +4,8 @@
 #include <cstddef>
 #include <vector>
 
+#include <taskwire/toolchain.hpp>
+
 #include <taskwire/proto/byte_buffer.hpp>
 
 namespace taskwire::proto {

@@ -29,7 +29,7 @@ table client_properties(const connection_options& options) {
     table properties{options.client_properties};
     for (const auto& [name, text] : {std::pair{"product", "taskwire"},
                                      {"version", TASKWIRE_VERSION},
-                                     {"platform", "C++20"},
+                                     {"platform", "C++23"},
                                      {"information", "AMQP 0-9-1 client for work queues"}})
         if (!properties.find(name))
             properties.append(name, text);

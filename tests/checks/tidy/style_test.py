@@ -17,7 +17,7 @@ TOP_LEVEL = {"CMakeLists.txt", "CMakePresets.json", "README.md", "proto", "codeg
              "tests", "fuzz", "build"}
 SOURCES = {".hpp", ".cpp"}
 FORMATTED = SOURCES | {".h", ".c"}
-FORMATTER = "clang-format-19"
+FORMATTER = "clang-format-22"
 SCRIPTS = {".py", ".sh"}
 # Text that opens a block which is not a function.
 NOT_A_FUNCTION = re.compile(
@@ -90,8 +90,6 @@ def offences(path, text):
             yield from forbidden(path, number, line)
 
 
-# GCC 12 builds a broken coroutine frame for temporaries that are awaited there.
-AWAITED_IN_PLACE = re.compile(r"\b(if|while|switch|for)\s*\(.*co_await|co_return co_await|(&&|\|\||\?) co_await")
 NAMES_BROKER_VERSION = re.compile(r"\b(broker_version|version_of|facts_for)\b")
 MAY_READ_VERSION = ("tests/", "lib/taskwire/detail/broker/")
 
@@ -102,8 +100,6 @@ def forbidden(path, number, line):
         yield number, "virtual: type erasure is in detail/async/callback.hpp"
     if FORBIDDEN_MACRO.search(code):
         yield number, "a macro other than an attribute or the version"
-    if "tests" not in path.parts and AWAITED_IN_PLACE.search(code):
-        yield number, "an awaited temporary in a condition or co_return: name its result first"
     reads_version = NAMES_BROKER_VERSION.search(code) or ("server_properties" in line and '"version"' in line)
     if reads_version and not path.as_posix().startswith(MAY_READ_VERSION):
         yield number, "the broker's version outside detail/broker: add a fact to broker_facts"

@@ -19,7 +19,7 @@ void request_and_answer(played& pair, const Method& method, const Reply& reply, 
     if (is_first)
         pair.far.open_channel();
     pair.far.send(pair.far.expect<Method>().channel, reply);
-    request.get();
+    (void)request.get();
 }
 
 /// Sends basic.qos twice, makes a recovery fail for two queues, and returns what went to stderr.

@@ -27,7 +27,7 @@ class Example(unittest.TestCase):
     def build(self, source):
         """The SDK's headers come last, so that the system's OpenSSL is used."""
         program = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()), source.stem)
-        subprocess.run([COMPILER, "-std=c++20", "-Wall", "-Wextra", "-Wconversion", "-Wshadow", "-Werror",
+        subprocess.run([COMPILER, "-std=c++23", "-Wall", "-Wextra", "-Wconversion", "-Wshadow", "-Werror",
                         "-Wno-subobject-linkage", source, *ARGUMENTS, "-idirafter", f"{SDK}/include",
                         f"-L{SDK}/lib", f"-Wl,-rpath,{SDK}/lib", *(f"-lopentelemetry_{name}" for name in LIBRARIES),
                         "-lssl", "-lcrypto", "-pthread", "-o", program], check=True)

@@ -1,4 +1,4 @@
-cmake_minimum_required(VERSION 3.22)
+cmake_minimum_required(VERSION 4.4)
 project(consumer LANGUAGES CXX)
 if(OLDER_PROJECT) # taskwire, and the targets that link it, must not depend on the project's standard
     set(CMAKE_CXX_STANDARD 11)

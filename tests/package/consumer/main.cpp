@@ -11,7 +11,7 @@ int main() {
     auto opening = taskwire::connection::connect(io.get_executor(), options, asio::use_future);
     io.run();
     try {
-        opening.get();
+        (void)opening.get();
     } catch (const taskwire::error& what) {
         std::cout << what.what() << '\n';
     }

@@ -25,10 +25,12 @@ consume() {
 test_conan() {
     hash conan || skip "no conan in PATH"
     export CONAN_HOME=$work/home
+    mkdir -p "$CONAN_HOME"
+    echo 'compiler: {gcc: {version: ["16"]}}' >"$CONAN_HOME/settings_user.yml" # unknown to Conan 2.26
     conan profile detect --force
     printf '%s\n' '[platform_requires]' asio/1.22.1 openssl/3.0.0 '[conf]' tools.build:jobs=1 \
         >>"$CONAN_HOME/profiles/default"
-    local -a how=(--no-remote -s compiler.cppstd=20 -s build_type=Debug)
+    local -a how=(--no-remote -s compiler.cppstd=23 -s build_type=Debug)
     conan create "$root/lib/packaging/conan" "${how[@]}"
     (cd "$work" && conan install --requires 'taskwire/[*]' -g CMakeToolchain "${how[@]}")
     consume --toolchain "$work/conan_toolchain.cmake"

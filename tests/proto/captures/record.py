@@ -100,7 +100,7 @@ def build_clients(folder):
     run("go", "build", "-o", go, HERE / "go_sessions" / "main.go",
         env=dict(os.environ, GO111MODULE="off", GOPATH="/usr/share/gocode", GOFLAGS="",
                  GOCACHE=str(folder / "cache")))
-    run("g++", "-std=c++20", "-o", c, HERE / "librabbitmq_session.cpp", "-lrabbitmq")
+    run("g++", "-std=c++23", "-o", c, HERE / "librabbitmq_session.cpp", "-lrabbitmq")
     return go, c
 
 

@@ -336,8 +336,7 @@ asio::awaitable<int> delete_queue(session& session, stats::status_reader& reader
             {std::format("nothing was deleted: '{}' now has {} instead of {}", status.queue,
                          stats::count_of(task_count_of(status), "task"), shown_count),
              "stop its producers first", exit_code::temporary});
-    const int exit_status = co_await delete_parts(session, control, status, state);
-    co_return exit_status;
+    co_return co_await delete_parts(session, control, status, state);
 }
 
 } // namespace

@@ -116,8 +116,7 @@ asio::awaitable<browse::pass_end> inspection::read_failed_queue() {
                              .on_moved = std::bind_front(&inspection::count_revived, this),
                              .on_stop = [this] { pass_.skip_rest(); }});
     const broker_facts facts = co_await broker_facts_of(client_);
-    const browse::pass_end end = co_await pass_.run(client_, make_plan(facts, source->requeues));
-    co_return end;
+    co_return co_await pass_.run(client_, make_plan(facts, source->requeues));
 }
 
 asio::awaitable<void> inspection::inspect() {
@@ -155,8 +154,7 @@ asio::awaitable<void> inspection::correct_names() {
         options_.failed_queue != failed_queue_of(typed)) {
         co_return;
     }
-    const bool has_failed_queue = co_await may_exist(client_, options_.failed_queue);
-    if (!has_failed_queue) {
+    if (!co_await may_exist(client_, options_.failed_queue)) {
         options_.queue = work;
         options_.failed_queue = typed;
     }
@@ -247,8 +245,7 @@ asio::awaitable<bool> inspection::is_wanted() {
         share = std::format("up to {} of {}", grouped(options_.count_max), share);
     say_.line().print(std::format("delete {} {} tasks in '{}'? [y/N] ", share,
                                   count ? grouped(*count) : "", options_.failed_queue));
-    const bool is_confirmed = co_await await_yes(session_.executor());
-    co_return is_confirmed;
+    co_return co_await await_yes(session_.executor());
 }
 
 asio::awaitable<void> inspection::consider(read_task task) {

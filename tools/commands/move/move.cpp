@@ -120,8 +120,7 @@ class mover {
         if ((options_.takes_retries && from_ == target_.name()) ||
             refusal_may_overflow(from_, session_.broker(), not_found_text_size))
             co_return;
-        const bool exists = co_await may_exist(source, from_);
-        if (!exists)
+        if (!co_await may_exist(source, from_))
             throw advice_error(missing_queue(from_));
     }
 

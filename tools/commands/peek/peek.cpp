@@ -243,8 +243,7 @@ class peeker {
                 std::format(", because it has more than {}", grouped(ordered_count_max));
         else
             reorder_reason_ = ", because it is not idle";
-        const bool is_approved = co_await approve();
-        co_return is_approved;
+        co_return co_await approve();
     }
 
     bool needs_copy(const delivery& task) const {

@@ -42,8 +42,7 @@ asio::awaitable<void> doubtful_tasks::find_queue(client on) {
     try {
         std::function<asio::awaitable<void>()> question = [this, on] { return ask(on); };
         co_await watch_.await_answer(std::move(question));
-        const bool refuses = co_await is_refusing(on, before);
-        if (refuses)
+        if (co_await is_refusing(on, before))
             answer_ = answer::refusing;
         if (has_answered())
             watch_.on_queue_back();

@@ -163,8 +163,7 @@ asio::awaitable<void> producer::find_target() {
     if (!target_.needs_set_up()) {
         co_await open_publisher();
         const publisher opened = std::exchange(publisher_, {});
-        const bool is_found = co_await target_.is_found_by(opened);
-        if (is_found) {
+        if (co_await target_.is_found_by(opened)) {
             publisher_ = opened;
             co_return;
         }

@@ -24,9 +24,7 @@ asio::awaitable<void> publish_target::set_up(client on) {
     }
     if (options_.exchange->empty())
         co_return; // the default exchange always exists, and cannot be declared
-    // A named variable: GCC 12 builds a broken frame for `if (!co_await f(temporaries))`.
-    const bool found = co_await exchange_may_exist(on, *options_.exchange);
-    if (!found)
+    if (!co_await exchange_may_exist(on, *options_.exchange))
         report_.fail(advise(reply_code::not_found,
                             std::format("no exchange '{}' in vhost", *options_.exchange),
                             context_));
@@ -57,8 +55,7 @@ asio::awaitable<bool> publish_target::is_found_by(publisher opened) const {
 }
 
 asio::awaitable<void> publish_target::find_queue(client on) {
-    const bool found = co_await may_exist(on, options_.queue);
-    if (found)
+    if (co_await may_exist(on, options_.queue))
         co_return;
     if (!options_.shared.create) {
         report_.fail(advise(reply_code::not_found, {}, context_));

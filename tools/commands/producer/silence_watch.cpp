@@ -177,8 +177,7 @@ asio::awaitable<silence_watch::verdict> silence_watch::sample() {
         for (const worker_report& each : found.front().workers)
             detector_.count_unanswered(each, replies_.latest_queue());
         if (effort == stats::rigor::exhaustive) {
-            const bool is_drained = co_await replies_.is_drained();
-            if (!is_drained)
+            if (!co_await replies_.is_drained())
                 detector_.reset();
         }
         detector_.set_reply_outage(replies_.describe_outage());

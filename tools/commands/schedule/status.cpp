@@ -119,8 +119,7 @@ asio::awaitable<void> status_check::read_queue(std::string queue) {
     turn reader(pool_.main(), publisher_, queue);
     try {
         history queue_history;
-        const bool has_state = co_await reader.find_state_queue();
-        if (has_state) {
+        if (co_await reader.find_state_queue()) {
             queue_history = co_await reader.acquire(turn_wait_max);
             if (!clock_offset_) {
                 const std::optional<clock_reading> reading = co_await reader.read_clock();

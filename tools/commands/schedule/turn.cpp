@@ -292,8 +292,7 @@ asio::awaitable<publish_outcome> turn::try_append(std::string_view type, std::st
     require_connection();
     const spec::basic::publish method{.routing_key = state_queue_, .mandatory = true};
     const spec::basic::properties properties{.delivery_mode = 2, .type = type};
-    publish_outcome outcome = co_await publisher_.publish(method, properties, std::move(body));
-    co_return outcome;
+    co_return co_await publisher_.publish(method, properties, std::move(body));
 }
 
 asio::awaitable<void> turn::append(std::string_view type, std::string body) {

@@ -106,11 +106,9 @@ asio::awaitable<std::vector<planned_queue>> audit::plan() {
     }
     for (const limit_queues& each : limits_of(options_))
         std::ranges::for_each(each.all(), add);
-    for (const work_queue_names& each : options_.queues) {
-        const bool is_included = co_await includes_schedule(each.work, facts);
-        if (is_included)
+    for (const work_queue_names& each : options_.queues)
+        if (co_await includes_schedule(each.work, facts))
             add(plan_schedule_queue(each.work, facts));
-    }
     co_return result;
 }
 

@@ -181,8 +181,7 @@ asio::awaitable<bool> driver::collect_receipts() {
     if (acks_.holds_any())
         co_return false;
     acks_.flush();
-    const bool are_received = co_await receipts_.collect(sink_);
-    co_return are_received;
+    co_return co_await receipts_.collect(sink_);
 }
 
 asio::awaitable<void> driver::close() {

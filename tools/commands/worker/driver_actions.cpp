@@ -131,8 +131,7 @@ asio::awaitable<scheduling::lease_answer> driver::lease_step(action::lease reque
                                                              std::string id) {
     if (request.operation == action::lease_operation::declare && queues_.size() == 1)
         co_await report_.complete_traits(queue);
-    scheduling::lease_answer answer = co_await queues_[queue].leases.execute(request, task, id);
-    co_return answer;
+    co_return co_await queues_[queue].leases.execute(request, task, id);
 }
 
 void driver::execute(const action::delete_lease& request) {

@@ -25,8 +25,7 @@ asio::awaitable<queue_counts> queue_counter::read(std::string queue) {
     side_channel request_channel(pool_.control(), {channel_});
     if (!has_own_channel())
         request_channel = co_await pool_.open_side_channel();
-    const queue_counts counts = co_await read_queue_counts(request_channel, queue);
-    co_return counts;
+    co_return co_await read_queue_counts(request_channel, queue);
 }
 
 asio::awaitable<queue_answer> queue_counter::survey(std::string queue, proof demand) {
@@ -37,8 +36,7 @@ asio::awaitable<queue_answer> queue_counter::survey(std::string queue, proof dem
         co_return no_count{
             advise(fault, make_advice_context({}, request_channel.broker(), queue)).problem};
     }
-    queue_answer answer = co_await tools::survey(request_channel, queue, demand);
-    co_return answer;
+    co_return co_await tools::survey(request_channel, queue, demand);
 }
 
 asio::awaitable<void> queue_counter::renew(std::string queue) {

@@ -35,7 +35,8 @@ std::string_view text_decoder::decode(std::string_view bytes, bool is_last) {
     if (from_ == text_encoding::windows_1252) {
         for (const char each : bytes) {
             const char32_t code = static_cast<unsigned char>(each);
-            utf8::append(code >= 0x80 && code < 0xa0 ? windows_1252_extras[code - 0x80] : code,
+            utf8::append(code >= 0x80 && code < 0xa0 ? char32_t{windows_1252_extras[code - 0x80]}
+                                                     : code,
                          std::back_inserter(text_));
         }
     } else {

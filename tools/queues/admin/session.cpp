@@ -119,8 +119,7 @@ int session::run_event_loop(asio::awaitable<int> work, const std::function<void(
 
 asio::awaitable<void> session::require_confirmation(std::string question, const char* if_declined) {
     log().line().print(mask_passwords(question) + " [y/N] ");
-    const bool is_wanted = co_await await_yes(strand_);
-    if (!is_wanted) {
+    if (!co_await await_yes(strand_)) {
         log().plain(if_declined);
         throw reported_error(exit_code::failed_tasks);
     }

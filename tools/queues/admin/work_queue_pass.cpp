@@ -135,8 +135,7 @@ asio::awaitable<queue_inspection> inspect_usual_queue(control_channel& control, 
         is_failed_queue_name(queue)
             ? plan_failed_queue(queue, facts)
             : plan_work_queue(queue, queue_type::quorum, failed_queue_of(queue));
-    queue_inspection found = co_await inspect_queue(control, usual);
-    co_return found;
+    co_return co_await inspect_queue(control, usual);
 }
 
 asio::awaitable<std::optional<source_queue>>

@@ -168,8 +168,7 @@ asio::awaitable<table> connection_pool::server_properties() {
             co_return table(control->plain.server_properties());
         source = control->recovering;
     }
-    table result = co_await source.server_properties();
-    co_return result;
+    co_return co_await source.server_properties();
 }
 
 asio::awaitable<void> connection_pool::connect_despite_hang_ups(purpose use, connection_ptr attempt,

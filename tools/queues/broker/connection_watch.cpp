@@ -192,8 +192,7 @@ asio::awaitable<void> connection_watch::await_answer(std::function<asio::awaitab
             co_await changed_.wait_for(queue_pause);
             continue;
         }
-        const bool is_back = co_await reconnected();
-        if (!is_back)
+        if (!co_await reconnected())
             throw *fault;
     }
 }

@@ -143,8 +143,7 @@ asio::awaitable<void> control_channel::drain() {
 asio::awaitable<reply<spec::queue::declare>> control_channel::declare(timed_declare declaration) {
     const async_mutex::guard turn = co_await open_alone();
     try {
-        auto answer = co_await declare_in_time(publisher_, declaration);
-        co_return answer;
+        co_return co_await declare_in_time(publisher_, declaration);
     } catch (...) {
         publisher_ = {};
         throw;
@@ -176,8 +175,7 @@ asio::awaitable<got> control_channel::get(std::string_view queue,
 
 asio::awaitable<broker_facts> control_channel::facts() {
     const connection_ptr connection = co_await pool_.connection_for(use_);
-    const broker_facts result = co_await connection->facts();
-    co_return result;
+    co_return co_await connection->facts();
 }
 
 asio::awaitable<void> control_channel::disconnect() {

@@ -53,8 +53,7 @@ class control_channel {
     asio::awaitable<reply<Method>> request(Method method) {
         const async_mutex::guard turn = co_await open_alone();
         try {
-            auto answer = co_await publisher_.request(method);
-            co_return answer;
+            co_return co_await publisher_.request(method);
         } catch (...) {
             publisher_ = {}; // the failure has closed the channel
             throw;

@@ -52,8 +52,7 @@ asio::awaitable<bool> high_priority_retries::provide(Connection& connection, bro
                     suggested_command("topology", "--priorities " + shell_operands({queue_})));
     try {
         const planned_queue plan = plan_retry_queue(queue_, time, retry_priority::high);
-        const bool is_usable = co_await find_or_declare(connection, plan, may_create_);
-        if (is_usable)
+        if (co_await find_or_declare(connection, plan, may_create_))
             co_return true;
     } catch (const queue_name_error& name_too_long) {
         remedy = name_too_long.what();

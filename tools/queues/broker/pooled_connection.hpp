@@ -50,8 +50,7 @@ struct pooled_connection {
     asio::awaitable<broker_facts> facts() const {
         if (plain)
             co_return plain.shared().core()->facts();
-        const broker_facts result = co_await broker_facts_of(recovering);
-        co_return result;
+        co_return co_await broker_facts_of(recovering);
     }
     asio::awaitable<void> update_secret(std::string_view secret, std::string_view reason) const {
         return plain ? plain.update_secret(secret, reason)

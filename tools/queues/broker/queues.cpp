@@ -106,8 +106,7 @@ asio::awaitable<queue_kind> check_for_stream(client on, std::string queue, bool 
     if (is_consumed && !must_be_readable)
         co_return queue_kind::unknown;
     try {
-        const queue_kind kind = co_await read_queue_kind(on, queue);
-        co_return kind;
+        co_return co_await read_queue_kind(on, queue);
     } catch (const error& fault) {
         if (fault.code() != reply_code::access_refused || must_be_readable)
             throw;

@@ -40,8 +40,7 @@ asio::awaitable<reply<spec::queue::declare>> declare_in_time(Channel sender,
     });
     try {
         auto token = asio::bind_cancellation_slot(state->abort.slot(), asio::use_awaitable);
-        auto answer = co_await asio::co_spawn(executor, sender.request(request.method), token);
-        co_return answer;
+        co_return co_await asio::co_spawn(executor, sender.request(request.method), token);
     } catch (const std::system_error&) {
         if (!state->has_passed)
             throw;

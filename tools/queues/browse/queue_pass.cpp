@@ -61,8 +61,7 @@ asio::awaitable<pass_end> queue_pass::prepare(int default_priority) {
         if (!counts)
             co_return pass_end::no_such_queue;
     }
-    const bool exists = co_await reader_->open();
-    if (!exists)
+    if (!co_await reader_->open())
         co_return pass_end::no_such_queue;
     overtaking_ = overtaking(default_priority, reader_->count().value_or(0));
     if (plan_.keeping.may_have_workers && reader_->has_company())
@@ -78,8 +77,7 @@ asio::awaitable<pass_end> queue_pass::prepare(int default_priority) {
         !copies_all && !plan_.requeues.is_counted() && !reader_->has_company())
         reader_->set_head_size(plan_.head_size);
     if (plan_.approve) {
-        const bool is_approved = co_await plan_.approve();
-        if (!is_approved)
+        if (!co_await plan_.approve())
             co_return pass_end::not_approved;
     }
     co_await returner_->prepare();

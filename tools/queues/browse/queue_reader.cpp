@@ -81,8 +81,7 @@ asio::awaitable<std::optional<read_task>> queue_reader::next() {
         if (is_full())
             co_return std::nullopt;
         if (pages_.empty() || pages_.back().at == stage::over) {
-            const bool is_exhausted = co_await are_only_repeats_left();
-            if (is_exhausted)
+            if (co_await are_only_repeats_left())
                 break;
             co_await begin_page(page_size());
         } else if (pages_.back().taken >= pages_.back().size) {

@@ -167,8 +167,7 @@ asio::awaitable<void> status_reader::read_pause_of(queue_status& status) {
         refusal.emplace(*known);
     } else {
         try {
-            const bool is_paused = co_await read_pause(control_, status.queue);
-            if (!is_paused)
+            if (!co_await read_pause(control_, status.queue))
                 refusal.emplace(refusal_cache::not_found());
         } catch (const error& fault) {
             refusal.emplace(fault);

@@ -20,11 +20,6 @@
 /// connection's strand runs at once: no dispatch, no allocation, no atomic.
 namespace taskwire::detail {
 
-/// Parameters of asynchronous operations must not be aggregates that own memory: GCC 12 destroys
-/// such a temporary twice when it is built inside a co_await operand.
-template <class T>
-concept co_await_safe = std::is_trivially_destructible_v<T> || !std::is_aggregate_v<T>;
-
 /// Identifies an operation that can be cancelled; 0: it cannot.
 using operation_id = std::uint64_t;
 

@@ -18,15 +18,6 @@ struct awaited : std::type_identity<Result> {};
 template <class Result>
 struct awaited<asio::awaitable<Result>> : std::type_identity<Result> {};
 
-/// GCC 12 destroys the captures of a lambda twice when that is written inside a co_await operand.
-#if defined(__GNUC__) && !defined(__clang__) && __GNUC__ < 13
-template <class Handler>
-inline constexpr bool survives_co_await = std::is_trivially_destructible_v<Handler>;
-#else
-template <class Handler>
-inline constexpr bool survives_co_await = true;
-#endif
-
 /// What a handler is called for: a batch, or a single delivery.
 using delivery_span = std::span<const delivery>;
 

@@ -275,11 +275,9 @@ asio::awaitable<delivery> wait_next(std::shared_ptr<consumer_core> core) {
     auto& queue = core->queue();
     if (queue.on_strand() && core->has_ready() && queue.may_go_on())
         co_return core->take();
-    auto arrived = co_await initiate<delivery>(
-        core, asio::use_awaitable, [](consumer_core& self, operation_id operation, auto done) {
-            self.next(operation, std::move(done));
-        });
-    co_return arrived;
+    co_return co_await initiate<delivery>(core, asio::use_awaitable,
+                                          [](consumer_core& self, operation_id operation,
+                                             auto done) { self.next(operation, std::move(done)); });
 }
 
 asio::awaitable<std::vector<delivery>> wait_batch(const std::shared_ptr<consumer_core>& core) {
@@ -294,11 +292,10 @@ asio::awaitable<settle_result> settle(std::shared_ptr<consumer_core> core, proto
                                       Method method) {
     if (core->queue().on_strand())
         co_return core->settle(where, method);
-    const auto result = co_await initiate_value<settle_result>(
+    co_return co_await initiate_value<settle_result>(
         core, asio::use_awaitable, [method, where](consumer_core& self, operation_id, auto done) {
             done(self.settle(where, method));
         });
-    co_return result;
 }
 
 template settle_result consumer_core::settle(proto::channel_id, const spec::basic::ack&);

@@ -33,8 +33,7 @@ asio::awaitable<void> handler_pool::on_thrown(place& mine, std::vector<delivery>
         failed_->settle(batch, fault, has_failed_before, operation, std::move(done));
     };
     mine.is_cancellable = true;
-    auto settling = initiate<next_step>(from_.core(), asio::use_awaitable, start);
-    const next_step step = co_await std::move(settling);
+    const next_step step = co_await initiate<next_step>(from_.core(), asio::use_awaitable, start);
     mine.is_cancellable = false;
 
     if (!consumer().is_ending() && step.pause_end != time_point{}) {
@@ -115,8 +114,8 @@ asio::awaitable<void> handler_pool::reply_on_side_channel(place& mine, const del
                             operation, std::move(done));
     };
     mine.is_cancellable = true;
-    auto attempt = initiate<>(from_.core(), with_reason(asio::use_awaitable), start);
-    const failure outcome = co_await std::move(attempt);
+    const failure outcome =
+        co_await initiate<>(from_.core(), with_reason(asio::use_awaitable), start);
     mine.is_cancellable = false;
     if (!is_sent) // there was no channel for it
         co_return reply(task, std::move(answer));

@@ -45,7 +45,7 @@ void outgoing::assign(const spec::basic::publish& method, const spec::basic::pro
         block_.reserve(size);
     }
     char* const head_end = wire::encode_properties(wire::encode(block_.data(), method), properties);
-    std::copy(copied.begin(), copied.end(), head_end); // GCC 12 makes a loop of ranges::copy
+    std::ranges::copy(copied, head_end);
     body_ =
         body.is_large() ? keep_large(body, pool) : shared_body{{head_end, copied.size()}, nullptr};
 }

@@ -1,5 +1,5 @@
 # A user's project on the installed package, with the examples that EXAMPLES lists.
-cmake_minimum_required(VERSION 3.22)
+cmake_minimum_required(VERSION 4.4)
 project(user LANGUAGES CXX)
 enable_testing()
 add_compile_options(-Wall -Wextra -Werror -Wno-psabi $<$<BOOL:${MINGW}>:-Wa,-mbig-obj>)

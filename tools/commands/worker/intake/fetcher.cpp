@@ -26,8 +26,7 @@ constexpr int silence_check_count_max = 10;
 asio::awaitable<std::optional<queue_counts>> fetcher::poll() {
     try {
         const consumer source = co_await usual_channel();
-        const queue_counts counts = co_await read_queue_counts(source, queue_.name);
-        co_return counts;
+        co_return co_await read_queue_counts(source, queue_.name);
     } catch (const error& fault) {
         report(fault);
     }
@@ -105,8 +104,7 @@ asio::awaitable<std::optional<std::uint32_t>> fetcher::probe() {
     }
     if (!probe_channel.handle) {
         const consumer source = co_await usual_channel();
-        const std::uint32_t ready = co_await get(source, origin_);
-        co_return ready;
+        co_return co_await get(source, origin_);
     }
     const std::uint32_t ready = co_await get(probe_channel.handle, new_origin(true));
     probe_channel = {};

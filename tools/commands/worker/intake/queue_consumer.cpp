@@ -30,8 +30,7 @@ asio::awaitable<consumer> open_consumer(connections& pool, work_queue& queue,
         const table arguments = queue.consumer_arguments;
         options.arguments = arguments.view();
         try {
-            consumer opened = co_await pool.main().open_consumer(queue.name, options);
-            co_return opened;
+            co_return co_await pool.main().open_consumer(queue.name, options);
         } catch (const error& refusal) {
             if (drop_arguments(queue, refusal, !arguments.empty()))
                 continue;
@@ -237,8 +236,7 @@ asio::awaitable<void> queue_consumer::cancel_when_quiet(std::uint64_t generation
     const auto is_current = [&] { return is_open() && generation == generation_; };
     const auto may_receive = [&] { return is_current() && report_.has_credit(); };
     for (wake_up pause(strand_); report_.check_leader && may_recover_ && may_receive();) {
-        const bool is_leaderless = co_await may_lack_leader_for(consumer_, queue_.name);
-        if (!is_leaderless)
+        if (!co_await may_lack_leader_for(consumer_, queue_.name))
             break;
         co_await pause.wait_for(unavailable_pause_max);
     }

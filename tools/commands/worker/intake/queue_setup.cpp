@@ -89,8 +89,7 @@ asio::awaitable<std::optional<advice>> find_flaw(connections& over, const work_q
     }
     if (!requires_failed_queue(options))
         co_return std::nullopt;
-    const bool has_failed_queue = co_await may_exist(on, queue.failed);
-    if (has_failed_queue)
+    if (co_await may_exist(on, queue.failed))
         co_return std::nullopt;
     co_return advice{
         std::format("queue '{}', for tasks that fail, does not exist", queue.failed),
@@ -125,10 +124,9 @@ asio::awaitable<queue_inspection> inspect(connections& over, const work_queue& q
     const request_risk risk = refusal_may_overflow(queue.name, over.control().broker())
                                   ? request_risk::always
                                   : request_risk::none;
-    auto inspection =
-        inspect_queue([&over, risk] { return over.open_side_channel(risk); },
-                      plan_work_queue(queue.name, options.shared.type, queue.failed), needs_all);
-    queue_inspection found = co_await std::move(inspection);
+    queue_inspection found = co_await inspect_queue(
+        [&over, risk] { return over.open_side_channel(risk); },
+        plan_work_queue(queue.name, options.shared.type, queue.failed), needs_all);
     // The type stays unknown, and the precautions for a quorum queue do a classic one no harm.
     if (options.assumes_ordinary_queues && !found.obstacle.empty() &&
         !found.traits.has_single_active_consumer)

@@ -84,8 +84,7 @@ asio::awaitable<publish_result> copy_publisher::publish(scheduling::outgoing mes
             where.priority = high_priority_.choose(where.retry_queue, priority);
             queue = queue_of(where);
         }
-        const bool is_usable = co_await declare_once(where);
-        if (!is_usable)
+        if (!co_await declare_once(where))
             co_return publish_result::failed;
         if (where.to == place::work_queue && was_dead_lettered(*task)) {
             const broker_facts facts = co_await by_.facts();

@@ -95,8 +95,7 @@ asio::awaitable<publish_result> result_publisher::send_reply(const scheduling::r
     const bool was_returned = outcome.what() == publish_outcome::kind::returned;
     if (!was_returned && outcome.what() != publish_outcome::kind::nacked)
         co_return judge(queue, outcome);
-    const publish_result found = co_await check_reply_queue(queue, was_returned, call_timeout);
-    co_return found;
+    co_return co_await check_reply_queue(queue, was_returned, call_timeout);
 }
 
 /// Decides what happens to a reply that the broker has returned or nacked. The broker does that
@@ -177,8 +176,7 @@ asio::awaitable<queue_counts> result_publisher::count_replies(std::string queue)
     const bool is_risky = is_direct(queue) || refusal_may_overflow(queue, control_.broker());
     const side_channel channel =
         co_await pool_.open_side_channel(is_risky ? request_risk::always : request_risk::none);
-    const queue_counts counts = co_await read_queue_counts(channel, queue);
-    co_return counts;
+    co_return co_await read_queue_counts(channel, queue);
 }
 
 /// Publishes one chained task. Even a delayed task goes straight to the --then queue; the worker
@@ -209,8 +207,7 @@ result_publisher::send_next_task(const scheduling::outgoing& message, const deli
     if (clock::now() < next_check_at_) // check once for a burst of returned tasks
         co_return publish_result::failed;
     next_check_at_ = clock::now() + std::chrono::seconds{1};
-    const bool exists = co_await ensure_next_queue();
-    if (!exists)
+    if (!co_await ensure_next_queue())
         warn(options_.next_queue,
              "the queue does not exist; remove --must-exist to have it created");
     co_return publish_result::failed;

@@ -283,8 +283,7 @@ asio::awaitable<bool> empty_check::is_queue_empty(const work_queue& queue, bool 
         co_return false;
     const bool has_consumers = !context_.intake.consumers(queue.number).empty();
     if (needs_proof && (!has_consumers || queue.traits.may_be_quorum())) {
-        const bool is_empty = co_await is_proven_empty(queue);
-        if (!is_empty)
+        if (!co_await is_proven_empty(queue))
             co_return false;
     } else if (!has_consumers) {
         const queue_counts counts = co_await context_.counter.read(queue.name);

@@ -104,8 +104,7 @@ asio::awaitable<void> pause_watch::check(bool may_borrow_channel) {
 /// Tries to read the pause marker until a read succeeds. The worker takes no tasks meanwhile.
 asio::awaitable<void> pause_watch::read_on_lent_channel() {
     for (scheduling::backoff backoff = make_read_backoff(); !is_stopped();) {
-        const bool is_read = co_await read();
-        if (is_read)
+        if (co_await read())
             break;
         on_unreadable();
         co_await sleep_for(backoff.next());

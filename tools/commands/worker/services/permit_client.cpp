@@ -143,8 +143,7 @@ asio::awaitable<consumer> permit_client::subscribe(std::string name) {
     if (has_consumer_limit_)
         consumer_channel = co_await connection_->open_channel();
     try {
-        consumer added = co_await consumer::open_no_ack(consumer_channel, name);
-        co_return added;
+        co_return co_await consumer::open_no_ack(consumer_channel, name);
     } catch (const error& fault) {
         has_consumer_limit_ |= kind_of(fault) == refusal_kind::consumer_limit;
         throw;
@@ -307,17 +306,14 @@ asio::awaitable<void> permit_client::renew_records() {
 
 asio::awaitable<publish_outcome> permit_client::publish_record(std::string expiration) {
     const spec::basic::properties properties{.delivery_mode = 2, .expiration = expiration};
-    publish_outcome outcome =
-        co_await control_.publish(options_.queues.starts.name(), properties, "");
-    co_return outcome;
+    co_return co_await control_.publish(options_.queues.starts.name(), properties, "");
 }
 
 /// The test message is discarded by a permit's consumer, or else by the next renew().
 asio::awaitable<publish_outcome> permit_client::try_publishing() {
     co_await renew(); // without a leader, no confirm would come
     const spec::basic::properties none;
-    publish_outcome outcome = co_await control_.publish(queue(), none, "");
-    co_return outcome;
+    co_return co_await control_.publish(queue(), none, "");
 }
 
 asio::awaitable<std::uint64_t> permit_client::count_line(bool joins) {

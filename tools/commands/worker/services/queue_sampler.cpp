@@ -109,8 +109,7 @@ asio::awaitable<queue_answer> queue_sampler::count_related(std::string name) {
     if (is_stopped() || !context_.outages.is_connected() || forbidden_queues_.contains(name))
         co_return no_count{};
     try {
-        const queue_counts found = co_await context_.counter.read(name);
-        co_return found;
+        co_return co_await context_.counter.read(name);
     } catch (const error& refusal) {
         if (is_missing(refusal))
             co_return no_such_queue{};

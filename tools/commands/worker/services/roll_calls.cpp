@@ -41,8 +41,7 @@ asio::awaitable<void> roll_calls::run() {
         co_await sleep_for(backoff.next());
         if (is_stopped() || !context_.outages.is_connected())
             continue;
-        const bool has_room = co_await context_.pool.has_spare_channels(size() + channel_margin);
-        if (has_room) {
+        if (co_await context_.pool.has_spare_channels(size() + channel_margin)) {
             awaits_channels_ = false;
             set_channels_allowed(true);
             context_.log.info("channels are free again, so taskwire status sees this worker");
