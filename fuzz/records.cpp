@@ -89,7 +89,7 @@ tools::input_options options_from(unsigned bits) {
     }
     if (has(14)) {
         options.csv.quoting = has(15) ? tools::csv_quoting::on : tools::csv_quoting::off;
-        tools::parse_json_path(has(15) ? ".a[1].b" : ".a", options.records_at.emplace());
+        options.records_at = tools::parse_json_path(has(15) ? ".a[1].b" : ".a").value();
     }
     return options;
 }

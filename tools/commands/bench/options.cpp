@@ -8,6 +8,7 @@
 
 #include <algorithm>
 #include <array>
+#include <expected>
 #include <format>
 
 namespace taskwire::tools::bench {
@@ -24,16 +25,13 @@ constexpr std::uint64_t size_max = std::uint64_t{128} << 20U;
 constexpr std::array modes{bench_mode::publish, bench_mode::consume, bench_mode::both,
                            bench_mode::roundtrip, bench_mode::exec};
 
-std::string parse_body_size(const std::string& text, bench_options& out) {
-    std::uint64_t size = 0;
-    if (std::string fault = parse_size(text, size); !fault.empty())
-        return fault;
-    if (size < stamp_size || size > size_max)
-        return std::format(
+std::expected<std::uint64_t, std::string> parse_body_size(const std::string& text) {
+    auto size = parse_size(text);
+    if (size && (*size < stamp_size || *size > size_max))
+        return std::unexpected(std::format(
             "must be {} to 128M, because each body holds a sequence number and a timestamp",
-            stamp_size);
-    out.size = size;
-    return {};
+            stamp_size));
+    return size;
 }
 
 option_group load_options(bench_options& out) {
@@ -43,7 +41,7 @@ option_group load_options(bench_options& out) {
         {{"-x,--producers", takes::number(out.producers, lanes), "Number of producers"},
          {"-y,--consumers", takes::number(out.consumers, lanes), "Number of consumers",
           "With exec, it is the number of commands that run at once."},
-         {"-s,--size", takes::parsed("SIZE", out, parse_body_size, spell_size(out.size)),
+         {"-s,--size", takes::parsed("SIZE", out.size, parse_body_size, spell_size(out.size)),
           "Size of each body"},
          {"-q,--qos", takes::number(out.prefetch, {0, 65'535}), "Prefetch count of each consumer",
           "For exec the default is 1. 0 means no limit."},

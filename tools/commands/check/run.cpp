@@ -16,6 +16,7 @@
 #include <algorithm>
 #include <cstdio>
 #include <cstdlib>
+#include <expected>
 #include <filesystem>
 #include <format>
 #include <print>
@@ -54,13 +55,12 @@ std::size_t find_address_end(std::string_view text) {
     if (text.starts_with(local))
         return text.find(":/", local.size());
     const std::string_view head = text.substr(0, text.find('/'));
-    health::address tcp;
-    const bool is_host_and_port = head.contains(':') && health::parse_address(head, tcp).empty();
+    const bool is_host_and_port = head.contains(':') && health::parse_address(head).has_value();
     return is_host_and_port ? text.find('/') : text.find(":/");
 }
 
-/// *Errors*: returns what is wrong, "" if nothing is.
-std::string parse_target(std::string_view text, question& out) {
+/// *Errors*: returns what is wrong.
+std::expected<void, std::string> parse_target(std::string_view text, question& out) {
     const bool is_http = text.starts_with(http);
     text.remove_prefix(is_http ? http.size() : 0);
     const std::size_t end = is_http ? text.find('/') : find_address_end(text);
@@ -69,7 +69,8 @@ std::string parse_target(std::string_view text, question& out) {
         if (path != "/")
             out.path = path;
     }
-    return health::parse_address(text.substr(0, end), out.where);
+    return health::parse_address(text.substr(0, end))
+        .transform([&out](const health::address& address) { out.where = address; });
 }
 
 /// Returns the whole response. *Errors*: throws std::system_error.
@@ -105,8 +106,8 @@ int run(const invocation& call) {
     }
     if (line.operands.size() != 1)
         throw usage_error("check takes one ADDRESS");
-    if (const std::string fault = parse_target(line.operands.front(), what); !fault.empty())
-        throw usage_error("ADDRESS: " + fault);
+    if (const auto result = parse_target(line.operands.front(), what); !result)
+        throw usage_error("ADDRESS: " + result.error());
     try {
         const std::string answer = ask(what);
         const std::size_t head_size = answer.find("\r\n\r\n");

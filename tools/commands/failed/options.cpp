@@ -8,6 +8,7 @@
 #include <queues/broker/queues.hpp>
 #include <queues/broker/retry_delays.hpp>
 
+#include <expected>
 #include <format>
 #include <utility>
 
@@ -15,11 +16,10 @@ namespace taskwire::tools::failed {
 
 namespace {
 
-std::string parse_age(const std::string& text, std::chrono::seconds& out) {
-    std::chrono::milliseconds time{0};
-    std::string fault = parse_duration(text, time);
-    out = std::chrono::duration_cast<std::chrono::seconds>(time);
-    return fault;
+std::expected<std::chrono::seconds, std::string> parse_age(const std::string& text) {
+    return parse_duration(text).transform([](std::chrono::milliseconds time) {
+        return std::chrono::duration_cast<std::chrono::seconds>(time);
+    });
 }
 
 option_group failure_options(failed_options& out) {

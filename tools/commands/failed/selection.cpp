@@ -30,23 +30,21 @@ bool selection::takes(const failed_task& task, std::uint64_t now_s) const {
     return has_time && task.failed_at_s + static_cast<std::uint64_t>(older_than->count()) <= now_s;
 }
 
-std::string parse_pattern(const std::string& text, std::optional<error_pattern>& out) {
+std::expected<error_pattern, std::string> parse_pattern(const std::string& text) {
     // This comes from a shell command in a pasted error. An empty alternative would match all.
-    if (text.contains("||")) {
-        out = error_pattern{text, nullptr};
-        return {};
-    }
+    if (text.contains("||"))
+        return error_pattern{text, nullptr};
     const auto compiled = std::make_shared<regex_t>();
     const int fault = ::regcomp(compiled.get(), text.c_str(), REG_EXTENDED | REG_NOSUB);
     if (fault != 0 && !text.contains(' ')) { // a pasted error has several words
         std::array<char, 200> why{};
         ::regerror(fault, compiled.get(), why.data(), why.size());
-        return "'" + text + "' is not a valid regular expression: " + why.data();
+        return std::unexpected("'" + text + "' is not a valid regular expression: " + why.data());
     }
-    error_pattern& pattern = out.emplace(error_pattern{text, nullptr});
+    error_pattern pattern{text, nullptr};
     if (fault == 0)
         pattern.regex = {compiled.get(), [compiled](const regex_t*) { ::regfree(compiled.get()); }};
-    return {};
+    return pattern;
 }
 
 id_finder::id_finder(const std::vector<std::string>& names) {

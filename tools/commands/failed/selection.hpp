@@ -5,6 +5,7 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <expected>
 #include <limits>
 #include <memory>
 #include <optional>
@@ -36,9 +37,8 @@ struct selection {
     bool is_everything() const { return !error && !exit_status && !older_than; }
 };
 
-/// Parses a regular expression as grep -E does. Errors: returns what is wrong, "" if nothing is;
-/// `out` is then assigned.
-std::string parse_pattern(const std::string& text, std::optional<error_pattern>& out);
+/// Parses a regular expression as grep -E does. Errors: returns what is wrong.
+std::expected<error_pattern, std::string> parse_pattern(const std::string& text);
 
 /// A search for the tasks that the user has named: by their ids, or by a part that fits one id
 /// only. A part is a beginning that is long enough, or the tag of the task's output. Whether it

@@ -8,6 +8,7 @@
 #include <common/units/size.hpp>
 
 #include <algorithm>
+#include <expected>
 #include <format>
 
 namespace taskwire::tools::producer {
@@ -16,47 +17,48 @@ namespace {
 
 constexpr std::uint64_t body_size_max_default = std::uint64_t{128} << 20U;
 
-std::string parse_separator(const std::string& text, char& out) {
+std::expected<char, std::string> parse_separator(const std::string& text) {
     const bool is_tab = text == "tab" || text == "\\t";
     if (!is_tab && (text.size() != 1 || text.find_first_of("\"\r\n") == 0))
-        return std::format("'{}' is not one ASCII character such as ';', nor tab", text);
-    out = is_tab ? '\t' : text.front();
-    return {};
+        return std::unexpected(
+            std::format("'{}' is not one ASCII character such as ';', nor tab", text));
+    return is_tab ? '\t' : text.front();
 }
 
 /// Parses the value of --columns as one CSV row, so a name can be quoted.
-std::string parse_columns(const std::string& text, std::vector<std::string>& out) {
+std::expected<std::vector<std::string>, std::string> parse_columns(const std::string& text) {
     csv_scanner scanner({','}, 1);
     const csv_row* const row = scanner.scan(text, true);
     if (row == nullptr || !row->fault.empty() || row->size < text.size() || !is_utf8(text))
-        return std::format("'{}' is not a list of names such as id,path,size", text);
-    out.clear();
+        return std::unexpected(
+            std::format("'{}' is not a list of names such as id,path,size", text));
+    std::vector<std::string> names;
     for (const std::string& cell : row->cells) {
         const std::string_view name = trimmed(cell);
-        if (name.empty() || std::ranges::count(out, name) > 0)
-            return std::format("name {} is empty, or is given twice", out.size() + 1);
-        out.emplace_back(name);
+        if (name.empty() || std::ranges::count(names, name) > 0)
+            return std::unexpected(
+                std::format("name {} is empty, or is given twice", names.size() + 1));
+        names.emplace_back(name);
     }
-    return {};
+    return names;
 }
 
 /// As in browsers, latin1 means its superset windows-1252.
-std::string parse_encoding(std::string text, text_encoding& out) {
+std::expected<text_encoding, std::string> parse_encoding(std::string text) {
     std::erase(text, '-');
     for (char& each : text)
         each = each >= 'A' && each <= 'Z' ? static_cast<char>(each - 'A' + 'a') : each;
     if (text == "utf8")
-        out = text_encoding::utf8;
-    else if (text == "utf16" || text == "utf16le")
-        out = text_encoding::utf16_little_endian;
-    else if (text == "utf16be")
-        out = text_encoding::utf16_big_endian;
-    else if (text == "windows1252" || text == "cp1252" || text == "latin1" || text == "iso88591")
-        out = text_encoding::windows_1252;
-    else
-        return "must be utf-8, utf-16le, utf-16be or windows-1252; for any other, use iconv -f "
-               "NAME -t UTF-8";
-    return {};
+        return text_encoding::utf8;
+    if (text == "utf16" || text == "utf16le")
+        return text_encoding::utf16_little_endian;
+    if (text == "utf16be")
+        return text_encoding::utf16_big_endian;
+    if (text == "windows1252" || text == "cp1252" || text == "latin1" || text == "iso88591")
+        return text_encoding::windows_1252;
+    return std::unexpected(
+        "must be utf-8, utf-16le, utf-16be or windows-1252; for any other, use iconv -f "
+        "NAME -t UTF-8");
 }
 
 void check_csv_options(const command_line& line, const input_options& options) {

@@ -76,13 +76,14 @@ option_group message_options(producer_options& out, raw_options& raw) {
 }
 
 option_group delivery_options(producer_options& out, raw_options& raw) {
-    const auto parse_both = [](const std::string& text, producer_options& to) {
-        return parse_window(text, to.window_count, to.window_bytes);
+    const auto parse_both = [&out](const std::string& text) {
+        return parse_window(text, out.window_count, out.window_bytes);
     };
     const std::string window = std::format("{},{}", out.window_count, spell_size(out.window_bytes));
     return {
         "Delivery",
-        {{"-W,--window", takes::parsed("N[,SIZE]", out, parse_both, window),
+        {{"-W,--window",
+          {.name = "N[,SIZE]", .target = parse_both, .usual = window},
           "Limit the number and total size of unconfirmed tasks"},
          {"--confirm-timeout", takes::time(out.confirm_timeout, parse_positive_duration),
           "How long to wait for a confirm",
@@ -291,22 +292,22 @@ std::optional<std::string> parse_producer_options(const std::vector<std::string>
     return std::nullopt;
 }
 
-std::string parse_window(const std::string& text, std::size_t& count, std::size_t& bytes) {
+std::expected<void, std::string> parse_window(const std::string& text, std::size_t& count,
+                                              std::size_t& bytes) {
     const std::size_t comma = std::min(text.find(','), text.size());
     std::size_t number = 0;
     const char* end = text.data() + comma;
     const auto [stop, fault] = std::from_chars(text.data(), end, number);
     if (fault != std::errc{} || stop != end || number == 0)
-        return std::format("'{}' is not N or N,SIZE with N at least 1", text);
-    std::uint64_t size = bytes;
-    if (comma < text.size())
-        if (std::string wrong = parse_size(std::string_view{text}.substr(comma + 1), size);
-            !wrong.empty())
-            return wrong;
-    if (size == 0)
-        return "the window's size must be at least 1";
+        return std::unexpected(std::format("'{}' is not N or N,SIZE with N at least 1", text));
+    const auto size =
+        comma < text.size() ? parse_size(std::string_view{text}.substr(comma + 1)) : bytes;
+    if (!size)
+        return std::unexpected(size.error());
+    if (*size == 0)
+        return std::unexpected("the window's size must be at least 1");
     count = number;
-    bytes = size;
+    bytes = *size;
     return {};
 }
 

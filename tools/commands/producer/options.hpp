@@ -7,6 +7,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <expected>
 #include <optional>
 #include <string>
 #include <vector>
@@ -72,8 +73,9 @@ task_defaults defaults_of(const producer_options& options);
 std::optional<std::string> parse_producer_options(const std::vector<std::string>& arguments,
                                                   producer_options& out);
 
-/// Parses `N` or `N,SIZE`. Errors: returns what is wrong, "" if nothing is.
-std::string parse_window(const std::string& text, std::size_t& count, std::size_t& bytes);
+/// Parses `N` or `N,SIZE`. `N` alone leaves `bytes` unchanged. Errors: returns what is wrong.
+std::expected<void, std::string> parse_window(const std::string& text, std::size_t& count,
+                                              std::size_t& bytes);
 
 /// The options with their defaults, for the manual.
 command_table manual_table();

@@ -49,11 +49,12 @@ std::uint64_t parse_value(std::string_view text, const cron_field& field) {
     for (std::string_view words = field.words; !words.empty(); ++value)
         if (take_word(words).starts_with(in_lower_case(text)) && text.size() >= 3)
             return value;
-    if (!parse_number(text, field.range, value).empty())
+    const auto number = parse_number(text, field.range);
+    if (!number)
         throw usage_error(std::format(
             "{}: '{}' is not a number from {} to {}{}{:.3}", field.name, text, field.range.min,
             field.range.max, field.words.empty() ? "" : " or a name such as ", field.words));
-    return value;
+    return *number;
 }
 
 /// Parses `*`, `5` or `1-5`. With a step, as in `5/10`, a single value means the range from that
@@ -85,10 +86,11 @@ std::optional<std::size_t> parse_relative_day(std::string_view text, const cron_
             std::format("day of month: '{}' is not supported; L takes no offset or range", text));
     if (&field != &weekday_field)
         return std::nullopt;
-    std::uint64_t week = cron_pattern::last_week;
     const std::size_t hash = text.find('#');
     const bool has_week = hash != std::string_view::npos;
-    if (lowered == "l" || (has_week && !parse_number(text.substr(hash + 1), {1, 5}, week).empty()))
+    const auto week =
+        has_week ? parse_number(text.substr(hash + 1), {1, 5}) : cron_pattern::last_week;
+    if (lowered == "l" || !week)
         throw usage_error(std::format("day of week: '{}' is not like fri#1 to fri#5, or friL for "
                                       "the last Friday of the month",
                                       text));
@@ -100,7 +102,7 @@ std::optional<std::size_t> parse_relative_day(std::string_view text, const cron_
         text.remove_prefix(1);
     else
         return std::nullopt;
-    return cron_pattern::nth_weekday(week, parse_value(text, field) % last_sunday);
+    return cron_pattern::nth_weekday(*week, parse_value(text, field) % last_sunday);
 }
 
 cron_pattern::values parse_field(const std::string& text, const cron_field& field) {
@@ -118,12 +120,12 @@ cron_pattern::values parse_field(const std::string& text, const cron_field& fiel
         }
         const bool has_step = item.contains('/');
         const number_range range = parse_range(take_until(item, "/"), has_step, field);
-        std::uint64_t step = 1;
-        if (has_step && !parse_number(item, steps, step).empty())
+        const auto step = has_step ? parse_number(item, steps) : 1;
+        if (!step)
             throw usage_error(std::format("{}: the step '{}' is not a number from 1 to {}; for "
                                           "other intervals use @every",
                                           field.name, item, steps.max));
-        for (std::uint64_t value = range.min; value <= range.max; value += step)
+        for (std::uint64_t value = range.min; value <= range.max; value += *step)
             values.set(value);
     }
     return values;
@@ -159,13 +161,11 @@ cron_pattern take_pattern(std::string_view& text) {
 }
 
 std::chrono::seconds parse_period(std::string_view text) {
-    std::chrono::milliseconds time{};
-    const bool is_time = parse_positive_duration(in_lower_case(text), time).empty();
-    const auto period = std::chrono::floor<std::chrono::seconds>(time);
-    if (!is_time || period != time)
+    const auto time = parse_positive_duration(in_lower_case(text));
+    if (!time || *time != std::chrono::floor<std::chrono::seconds>(*time))
         throw usage_error(std::format(
             "@every: '{}' is not a time in whole seconds, such as 1s, 5m or 1h30m", text));
-    return period;
+    return std::chrono::floor<std::chrono::seconds>(*time);
 }
 
 /// Rewrites one item of a day of week, such as `2-6` or `6#1`, with the names of Quartz's numbers.
@@ -239,8 +239,7 @@ bool may_continue(std::string_view expression, const std::string& word) {
              !units.empty();)
             if (take_word(units).starts_with(in_lower_case(word)) && lacks_unit)
                 return true;
-        std::chrono::milliseconds time{};
-        return parse_duration(in_lower_case(word), time).empty();
+        return parse_duration(in_lower_case(word)).has_value();
     }
     try {
         return !first.starts_with('@') && word.find_first_of("#Ll") == std::string::npos &&

@@ -169,10 +169,10 @@ std::optional<std::string> parse_schedule_options(const std::vector<std::string>
             throw usage_error("--from needs --next");
         if (times.from.size() == std::string_view("2027-03-28").size())
             times.from += "T00:00";
-        wall_time start;
-        if (const std::string mistake = parse_time_point(times.from, start); !mistake.empty())
-            throw usage_error("--from: " + mistake);
-        out.from = std::chrono::floor<std::chrono::seconds>(start);
+        const auto start = parse_time_point(times.from);
+        if (!start)
+            throw usage_error("--from: " + start.error());
+        out.from = std::chrono::floor<std::chrono::seconds>(*start);
     }
     if (out.file.empty())
         out.table = {{parse_operands(line.operands, out)}};

@@ -7,17 +7,17 @@
 #include <common/units/duration.hpp>
 #include <queues/management/api_url.hpp>
 
+#include <expected>
 #include <utility>
 
 namespace taskwire::tools::topology {
 
 namespace {
 
-std::string parse_former(const std::string& text, std::vector<std::chrono::milliseconds>& out) {
-    retry_delays former;
-    std::string fault = parse_retry_delays(text, former);
-    out = std::move(former.times);
-    return fault;
+std::expected<std::vector<std::chrono::milliseconds>, std::string>
+parse_former(const std::string& text) {
+    return parse_retry_delays(text).transform(
+        [](retry_delays former) { return std::move(former.times); });
 }
 
 option_group queue_options(topology_options& out, std::string& failed_queue) {

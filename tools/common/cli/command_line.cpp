@@ -48,8 +48,8 @@ struct option_adder {
     }
     void operator()(const value_parser& parse) const {
         const auto take = [&parse, name = row.long_name()](const std::string& text) {
-            if (const std::string fault = parse(text); !fault.empty())
-                throw CLI::ValidationError(name, fault);
+            if (const auto result = parse(text); !result)
+                throw CLI::ValidationError(name, result.error());
         };
         app.add_option_function<std::string>(row.names, take)->transform(without_padding);
     }

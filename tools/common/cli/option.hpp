@@ -1,5 +1,6 @@
 #pragma once
 
+#include <expected>
 #include <functional>
 #include <set>
 #include <string>
@@ -11,8 +12,8 @@
 /// of --config, the manual pages and the shells' completions all come from it.
 namespace taskwire::tools {
 
-/// Reads a value into its variable. Returns what is wrong with it, or "".
-using value_parser = std::function<std::string(const std::string&)>;
+/// Reads a value into its variable. *Errors*: returns what is wrong.
+using value_parser = std::function<std::expected<void, std::string>(const std::string&)>;
 
 /// What the parser answers itself.
 enum class built_in { help, version };

@@ -24,15 +24,14 @@ namespace {
 constexpr std::chrono::seconds heartbeat_default{30};
 constexpr const char* url_default = "amqp://guest:guest@localhost:5672/";
 
-std::string parse_heartbeat(const std::string& text, std::optional<std::chrono::seconds>& out) {
-    std::chrono::milliseconds value{};
-    if (std::string fault = parse_duration(text, value); !fault.empty())
-        return fault;
-    const auto whole = std::chrono::duration_cast<std::chrono::seconds>(value);
-    if (whole != value || whole.count() > 0xffff)
-        return "must be whole seconds, at most 65535s";
-    out = whole;
-    return {};
+std::expected<std::chrono::seconds, std::string> parse_heartbeat(const std::string& text) {
+    const auto value = parse_duration(text);
+    if (!value)
+        return std::unexpected(value.error());
+    const auto whole = std::chrono::duration_cast<std::chrono::seconds>(*value);
+    if (whole != *value || whole.count() > 0xffff)
+        return std::unexpected("must be whole seconds, at most 65535s");
+    return whole;
 }
 
 std::string url_list(const std::vector<std::string>& urls) {
@@ -242,16 +241,14 @@ std::vector<binding> bindings_of(const shared_options& options) {
     return result;
 }
 
-std::string parse_reconnect(const std::string& text, reconnect_choice& out) {
-    if (text == "forever") {
-        out.at_most.reset();
-        return {};
-    }
-    std::chrono::milliseconds time{0};
-    if (text != "no" && !parse_duration(text, time).empty())
-        return std::format("'{}' is not forever, no, or a time such as 60s", text);
-    out.at_most = time;
-    return {};
+std::expected<reconnect_choice, std::string> parse_reconnect(const std::string& text) {
+    if (text == "forever")
+        return reconnect_choice{};
+    if (text == "no")
+        return reconnect_choice{std::chrono::milliseconds{0}};
+    if (const auto time = parse_duration(text))
+        return reconnect_choice{*time};
+    return std::unexpected(std::format("'{}' is not forever, no, or a time such as 60s", text));
 }
 
 std::string read_url_file(const std::string& path, const std::string& option) {

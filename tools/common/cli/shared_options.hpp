@@ -7,6 +7,7 @@
 #include <taskwire/client_options.hpp>
 
 #include <chrono>
+#include <expected>
 #include <optional>
 #include <string>
 #include <vector>
@@ -83,8 +84,8 @@ std::string choose_url(const shared_options& options);
 connect_options resolve(const shared_options& options, const std::string& connection_name,
                         const std::string& url_option = "--url");
 
-/// Parses `forever`, `no` or a duration. Errors: returns what is wrong, "" if nothing is.
-std::string parse_reconnect(const std::string& text, reconnect_choice& out);
+/// Parses `forever`, `no` or a duration. Errors: returns what is wrong.
+std::expected<reconnect_choice, std::string> parse_reconnect(const std::string& text);
 
 /// Warnings for the user about these options; mostly none.
 std::vector<std::string> warnings_of(const connect_options& to);

@@ -6,6 +6,7 @@
 #include <common/units/number.hpp>
 
 #include <chrono>
+#include <expected>
 #include <format>
 #include <optional>
 #include <string>
@@ -23,26 +24,22 @@ option_value nothing(Flag& out) {
     return {.target = &out};
 }
 
-/// Whatever `parse(text, out)` reads. That returns what is wrong, or "".
+/// Whatever `parse(text)` returns in a std::expected. After an error, `out` is unchanged.
 template <class Value, class Parse>
 option_value parsed(std::string name, Value& out, Parse parse, std::string usual = {},
                     std::vector<std::string> words = {}) {
     value_parser read = [&out, parse = std::move(parse)](const std::string& text) {
-        if constexpr (std::is_invocable_v<Parse, const std::string&, Value&>)
-            return parse(text, out);
-        else
-            return parse(text, out.emplace()); // it is optional
+        return parse(text).transform([&out](auto value) { out = std::move(value); });
     };
     return {std::move(name), std::move(read), std::move(usual), std::move(words)};
 }
 
 /// `name` says what it may hold: see fault_of_value().
 inline option_value text(std::string name, std::string& out) {
-    const auto assign = [](const std::string& typed, std::string& to) {
-        to = typed;
-        return std::string{};
+    const auto parse = [](const std::string& typed) -> std::expected<std::string, std::string> {
+        return typed;
     };
-    return parsed(std::move(name), out, assign, out);
+    return parsed(std::move(name), out, parse, out);
 }
 
 /// For an option whose help explains the empty value. Any other refuses it: it comes from a
@@ -61,12 +58,10 @@ inline option_value texts(std::string name, std::vector<std::string>& out) {
 /// `Number` may be optional.
 template <class Number>
 option_value number(Number& out, number_range range = {}) {
-    const auto parse = [range](const std::string& typed, Number& to) -> std::string {
-        std::uint64_t value = 0;
-        std::string fault = parse_number(typed, range, value);
-        if (fault.empty())
-            to = Number(value);
-        return fault;
+    const auto parse = [range](const std::string& typed) {
+        return parse_number(typed, range).transform([](std::uint64_t value) {
+            return Number(value);
+        });
     };
     if constexpr (std::is_integral_v<Number>)
         return parsed("N", out, parse, std::to_string(out));
@@ -97,14 +92,12 @@ option_value one_of(std::string name, Value& out, const choices<Value>& all,
     }
     if (refusal.empty())
         refusal = std::format("is not one of {}", joined(words, ", "));
-    const auto parse = [all, refusal](const std::string& typed, Value& to) {
-        for (const auto& [word, value] : all) {
-            if (typed == word) {
-                to = value;
-                return std::string{};
-            }
-        }
-        return std::format("'{}' {}", typed, refusal);
+    const auto parse = [all,
+                        refusal](const std::string& typed) -> std::expected<Value, std::string> {
+        for (const auto& [word, value] : all)
+            if (typed == word)
+                return value;
+        return std::unexpected(std::format("'{}' {}", typed, refusal));
     };
     return parsed(std::move(name), out, parse, usual, words);
 }

@@ -14,16 +14,14 @@ constexpr std::size_t default_width = 80;
 
 } // namespace
 
-std::string parse_color_choice(std::string_view text, color_choice& out) {
+std::expected<color_choice, std::string> parse_color_choice(std::string_view text) {
     if (text == "auto")
-        out = color_choice::automatic;
-    else if (text == "always")
-        out = color_choice::always;
-    else if (text == "never")
-        out = color_choice::never;
-    else
-        return std::format("'{}' is not one of auto, always, never", text);
-    return {};
+        return color_choice::automatic;
+    if (text == "always")
+        return color_choice::always;
+    if (text == "never")
+        return color_choice::never;
+    return std::unexpected(std::format("'{}' is not one of auto, always, never", text));
 }
 
 terminal choose_terminal(bool is_tty, std::size_t width, color_choice choice, const char* no_color,

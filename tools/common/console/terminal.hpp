@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstddef>
+#include <expected>
 #include <string>
 #include <string_view>
 
@@ -8,8 +9,8 @@ namespace taskwire::tools {
 
 enum class color_choice { automatic, always, never };
 
-/// Parses --color. Errors: returns what is wrong, "" if nothing is.
-std::string parse_color_choice(std::string_view text, color_choice& out);
+/// Parses --color. Errors: returns what is wrong.
+std::expected<color_choice, std::string> parse_color_choice(std::string_view text);
 
 /// What a file descriptor can show.
 struct terminal {

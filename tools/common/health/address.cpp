@@ -11,27 +11,25 @@
 
 namespace taskwire::tools::health {
 
-std::string parse_address(std::string_view text, address& out) {
+std::expected<address, std::string> parse_address(std::string_view text) {
     constexpr std::string_view scheme = "unix:";
     constexpr auto none = std::string_view::npos;
     if (text.starts_with(scheme) || (text.find('/') != none && text.find("://") == none)) {
         text.remove_prefix(text.starts_with(scheme) ? scheme.size() : 0);
         constexpr std::size_t size_max = sizeof(sockaddr_un::sun_path) - 1;
         if (text.empty() || text.size() > size_max)
-            return std::format("a socket path must have 1 to {} bytes", size_max);
-        out = {.path = std::string(text)};
-        return {};
+            return std::unexpected(std::format("a socket path must have 1 to {} bytes", size_max));
+        return address{.path = std::string(text)};
     }
     const std::size_t colon = text.rfind(':');
-    std::uint64_t port = 0;
-    if (colon == 0 || text.find('/') != none ||
-        !parse_number(text.substr(colon + 1), {1, 65'535}, port).empty())
-        return std::format("'{}' is not an address such as 8080, 0.0.0.0:8080 or /run/worker.sock",
-                           text);
-    out = {.port = std::to_string(port)};
+    const auto port = parse_number(text.substr(colon + 1), {1, 65'535});
+    if (colon == 0 || text.find('/') != none || !port)
+        return std::unexpected(std::format(
+            "'{}' is not an address such as 8080, 0.0.0.0:8080 or /run/worker.sock", text));
+    address result{.port = std::to_string(*port)};
     if (colon != none)
-        out.host = text.substr(0, colon);
-    return {};
+        result.host = text.substr(0, colon);
+    return result;
 }
 
 any_stream::endpoint endpoint_of(const address& where, const asio::any_io_executor& executor) {

@@ -4,6 +4,7 @@
 
 #include <asio/generic/stream_protocol.hpp>
 
+#include <expected>
 #include <string>
 #include <string_view>
 
@@ -21,8 +22,8 @@ struct address {
 };
 
 /// Parses `PORT`, `HOST:PORT`, `[IPV6]:PORT`, a path with a `/`, or `unix:PATH`.
-/// *Errors*: returns what is wrong, "" if nothing is; `out` is then assigned.
-std::string parse_address(std::string_view text, address& out);
+/// *Errors*: returns what is wrong.
+std::expected<address, std::string> parse_address(std::string_view text);
 
 /// Of a name with several addresses it takes one of IPv4, as the default is.
 /// *Errors*: throws std::system_error.

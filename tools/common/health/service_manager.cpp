@@ -31,11 +31,10 @@ service_manager::service_manager() : path_(variable("NOTIFY_SOCKET")) {
         path_.front() = '\0';
     socket_.reset(::socket(AF_UNIX, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
     const std::string watched = variable("WATCHDOG_PID");
-    std::uint64_t us = 0;
-    has_watchdog_ = (watched.empty() || watched == std::to_string(::getpid())) &&
-                    parse_number(variable("WATCHDOG_USEC"), {1000}, us).empty();
+    const auto us = parse_number(variable("WATCHDOG_USEC"), {1000});
+    has_watchdog_ = (watched.empty() || watched == std::to_string(::getpid())) && us.has_value();
     if (has_watchdog_)
-        interval_ = std::min(interval_, std::chrono::microseconds(us / 2));
+        interval_ = std::min(interval_, std::chrono::microseconds(*us / 2));
 }
 
 void service_manager::report(service_phase phase, std::string_view status, bool has_tasks) {

@@ -145,7 +145,7 @@ void csv_reader::add_row(const csv_row& row, bool spans_lines, record_batch& out
     std::string& body = bodies_.emplace_back();
     std::string fault = check_nul(source);
     if (fault.empty())
-        fault = write_object(row, body);
+        fault = write_object(row, body).error_or("");
     if (spans_lines && row.fault != unclosed_quote && options_.quoting == csv_quoting::detected &&
         layout_.separator && joins_complete_rows(source, *layout_.separator, keys_.size())) {
         if (layout_.may_lack_quoting)
@@ -355,14 +355,15 @@ header_match csv_reader::match_header(const csv_row& row, std::string_view sourc
     return keys == header_match::same_order ? keys : header_match::none;
 }
 
-/// Writes the row to `out` as a JSON object. Returns what is wrong with the row, or "".
-std::string csv_reader::write_object(const csv_row& row, std::string& out) const {
+/// Writes the row to `out` as a JSON object. *Errors*: returns what is wrong with the row.
+std::expected<void, std::string> csv_reader::write_object(const csv_row& row,
+                                                          std::string& out) const {
     if (!row.fault.empty())
-        return std::string(row.fault);
+        return std::unexpected(std::string(row.fault));
     if (row.cells.size() < named_width_ && !options_.allows_ragged_rows) {
-        return std::format(
+        return std::unexpected(std::format(
             "the row has only {} of {} cells; give --ragged to treat the others as empty",
-            row.cells.size(), named_width_);
+            row.cells.size(), named_width_));
     }
     out = "{";
     for (std::size_t column = 0; column < std::max(row.cells.size(), keys_.size()); ++column) {
@@ -377,16 +378,17 @@ std::string csv_reader::write_object(const csv_row& row, std::string& out) const
         const std::string number = is_surplus ? std::to_string(column + 1) : "";
         if (is_surplus && (!options_.allows_ragged_rows ||
                            std::ranges::count(layout_.columns, number, &csv_column::name) > 0)) {
-            return std::format(
-                "the row has a value in column {}, which has no name; quote cells that "
-                "contain the separator, or give --ragged or --columns",
-                number);
+            return std::unexpected(
+                std::format("the row has a value in column {}, which has no name; quote cells that "
+                            "contain the separator, or give --ragged or --columns",
+                            number));
         }
         out += out.size() > 1 ? "," : "";
         has_key ? out.append(keys_[column]) : out.append("\"").append(number).append("\"");
         out += ':';
         if (!append_json_string(out, value))
-            return std::format("column {} is not UTF-8; {}", column + 1, encoding_remedy);
+            return std::unexpected(
+                std::format("column {} is not UTF-8; {}", column + 1, encoding_remedy));
     }
     out += '}';
     return {};

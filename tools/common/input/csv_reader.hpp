@@ -8,6 +8,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <expected>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -45,7 +46,7 @@ class csv_reader {
         return {layout_.separator, options_.quoting, layout_.is_r_table};
     }
     bool is_header_detected() const { return !options_.header_line && !options_.lacks_header; }
-    std::string write_object(const csv_row& row, std::string& out) const;
+    std::expected<void, std::string> write_object(const csv_row& row, std::string& out) const;
 
     csv_options options_;
     bool keeps_empty_rows_;

@@ -51,21 +51,21 @@ std::string spell_path(std::span<const json_step> path) {
 
 } // namespace
 
-std::string parse_json_path(const std::string& text, json_path& out) {
+std::expected<json_path, std::string> parse_json_path(const std::string& text) {
     std::string_view rest = text;
     rest.remove_suffix(rest.ends_with("[]") ? 2 : 0); // allow jq's `.items[]`
-    out.clear();
+    json_path path;
     if (rest == ".")
-        return {};
+        return path;
     do {
         std::optional<json_step> step = take_step(rest);
         if (!step || !is_utf8(step->name))
-            return std::format(
+            return std::unexpected(std::format(
                 "'{}' is not a path such as .data.items or .pages[0].rows, with indexes up to {}",
-                text, path_index_max);
-        out.push_back(*std::move(step));
+                text, path_index_max));
+        path.push_back(*std::move(step));
     } while (!rest.empty());
-    return {};
+    return path;
 }
 
 json_wrapper wrapper_for(const json_path& path) {

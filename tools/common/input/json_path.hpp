@@ -4,6 +4,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <expected>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -20,8 +21,8 @@ struct json_step {
 using json_path = std::vector<json_step>;
 
 /// Parses a path such as `.data.items` or `.pages[0]."a.b"`. `.` is the empty path.
-/// *Errors*: returns what is wrong, "" if nothing is.
-std::string parse_json_path(const std::string& text, json_path& out);
+/// *Errors*: returns what is wrong.
+std::expected<json_path, std::string> parse_json_path(const std::string& text);
 
 /// The text to put around a record to make it the only element of the array at a path. For
 /// `.items`, `before` is `{"items":[` and `after` is `]}`.

@@ -72,24 +72,32 @@ std::string describe_unknown(std::string_view name) {
 }
 
 /// Has `text` hold a number, too. Data frames write 3.0 for 3 in a column that has gaps.
-std::string make_short_text(json_member& member) {
+std::expected<void, std::string> make_short_text(json_member& member) {
     if (member.is_number())
         member.text =
             member.source.substr(0, member.source.size() - (member.source.ends_with(".0") ? 2 : 0));
     else if (!member.is_string())
-        return "must be a string or a number";
+        return std::unexpected("must be a string or a number");
     if (member.text.size() > short_string_size_max)
-        return std::format("must not be longer than {} bytes", short_string_size_max);
+        return std::unexpected(
+            std::format("must not be longer than {} bytes", short_string_size_max));
     return {};
 }
 
 template <class Number>
-std::string read_whole(std::string_view text, Number& out,
-                       Number max = std::numeric_limits<Number>::max()) {
-    const auto [stop, fault] = std::from_chars(text.begin(), text.end(), out);
-    if (fault != std::errc{} || stop != text.end() || out > max)
-        return std::format("must be a whole number from 0 to {}", max);
-    return {};
+std::expected<Number, std::string> read_whole(std::string_view text,
+                                              Number max = std::numeric_limits<Number>::max()) {
+    Number value = 0;
+    const auto [stop, fault] = std::from_chars(text.begin(), text.end(), value);
+    if (fault != std::errc{} || stop != text.end() || value > max)
+        return std::unexpected(std::format("must be a whole number from 0 to {}", max));
+    return value;
+}
+
+template <class Value>
+std::expected<void, std::string> set_field(std::optional<Value>& field,
+                                           const std::expected<Value, std::string>& result) {
+    return result.transform([&field](Value value) { field = value; });
 }
 
 } // namespace
@@ -116,21 +124,21 @@ std::optional<line_fault> json_task_reader::read_line(std::string_view line) {
     if (auto fault = split_object(line, frame_max_, object_))
         return fault;
     if (const json_member* const delivery = object_.find("delivery"))
-        if (const std::string fault = restore_originals(*delivery); !fault.empty())
-            return line_fault{delivery->at, std::format(R"("delivery": {})", fault)};
+        if (const auto result = restore_originals(*delivery); !result)
+            return line_fault{delivery->at, std::format(R"("delivery": {})", result.error())};
     for (json_member& each : object_.members) {
         const bool is_first = object_.find(each.name) == &each;
-        if (const std::string fault = is_first ? read_member(each) : "is given twice";
-            !fault.empty())
-            return line_fault{
-                each.at,
-                std::format(R"("{}": {})", each.name.substr(0, shown_name_size_max), fault)};
+        if (const auto result = is_first ? read_member(each) : std::unexpected("is given twice");
+            !result)
+            return line_fault{each.at,
+                              std::format(R"("{}": {})", each.name.substr(0, shown_name_size_max),
+                                          result.error())};
     }
     return check_whole();
 }
 
 /// Everything else in "delivery" is ignored, whatever its form.
-std::string json_task_reader::restore_originals(const json_member& delivery) {
+std::expected<void, std::string> json_task_reader::restore_originals(const json_member& delivery) {
     if (!delivery.is_object() || split_object(delivery.source, frame_max_, delivery_))
         return {};
     for (const json_member& original : delivery_.members) {
@@ -138,19 +146,20 @@ std::string json_task_reader::restore_originals(const json_member& delivery) {
             continue;
         const auto name = original.name.substr(0, original.name.size() - original_suffix.size());
         if (json_member* const member = object_.find(name))
-            if (const std::string fault = restore_original(*member, original); !fault.empty())
-                return std::format(R"("{}" {})", original.name.substr(0, shown_name_size_max),
-                                   fault);
+            if (const auto result = restore_original(*member, original); !result)
+                return std::unexpected(std::format(
+                    R"("{}" {})", original.name.substr(0, shown_name_size_max), result.error()));
     }
     return {};
 }
 
-std::string json_task_reader::restore_original(json_member& member, const json_member& original) {
+std::expected<void, std::string> json_task_reader::restore_original(json_member& member,
+                                                                    const json_member& original) {
     std::string bytes;
     if (!original.is_string() || !decode_base64(std::string(original.text), bytes))
-        return "must be a string in base64";
+        return std::unexpected("must be a string in base64");
     if (bytes.size() > frame_max_)
-        return std::format("must fit into one frame of {} bytes", frame_max_);
+        return std::unexpected(std::format("must fit into one frame of {} bytes", frame_max_));
     if (member.name != "headers") {
         if (member.is_string() && member.text == printed_text(bytes))
             member.text = object_.keep(bytes);
@@ -158,20 +167,20 @@ std::string json_task_reader::restore_original(json_member& member, const json_m
     }
     table_view fields;
     if (table_view::parse(bytes, table_depth_max_default, fields))
-        return "must be an AMQP field table";
+        return std::unexpected("must be an AMQP field table");
     member.fields = object_.keep(restore_fields(member.fields, fields).view());
     return {};
 }
 
-std::string json_task_reader::read_member(json_member& member) {
+std::expected<void, std::string> json_task_reader::read_member(json_member& member) {
     const auto* const known = std::ranges::find(known_fields, member.name, &known_field::name);
     if (known == std::end(known_fields))
-        return describe_unknown(member.name);
+        return std::unexpected(describe_unknown(member.name));
     if (known->use == field_use::none || member.source == "null")
         return {};
     if (known->use != field_use::body && known->use != field_use::headers)
-        if (std::string fault = make_short_text(member); !fault.empty())
-            return fault;
+        if (auto result = make_short_text(member); !result)
+            return result;
     own_.has_any = own_.has_any || known->use != field_use::body;
     switch (known->use) {
     case field_use::body:
@@ -179,9 +188,9 @@ std::string json_task_reader::read_member(json_member& member) {
     case field_use::headers:
         return read_headers(member);
     case field_use::priority:
-        return read_whole(member.text, own_.properties.priority.emplace());
+        return set_field(own_.properties.priority, read_whole<std::uint8_t>(member.text));
     case field_use::timestamp:
-        return read_whole(member.text, own_.properties.timestamp.emplace());
+        return set_field(own_.properties.timestamp, read_whole<std::uint64_t>(member.text));
     case field_use::expiration:
         return read_expiration(member);
     case field_use::start:
@@ -197,26 +206,26 @@ std::string json_task_reader::read_member(json_member& member) {
     return {};
 }
 
-std::string json_task_reader::read_body(const json_member& member) {
+std::expected<void, std::string> json_task_reader::read_body(const json_member& member) {
     if (std::exchange(has_body_, true))
-        return R"(give either "body" or "body_base64")";
+        return std::unexpected(R"(give either "body" or "body_base64")");
     if (member.name == "body")
         body_ = member.is_string() ? member.text : member.source;
     else if (member.is_string() && decode_base64(std::string(member.text), decoded_))
         body_ = decoded_;
     else
-        return "must be a string in base64";
+        return std::unexpected("must be a string in base64");
     return {};
 }
 
 /// A task that is fed in again begins anew, as after `failed retry`.
-std::string json_task_reader::read_headers(const json_member& member) {
+std::expected<void, std::string> json_task_reader::read_headers(const json_member& member) {
     if (!member.is_object())
-        return R"(must be an object, such as {"name":"value"})";
+        return std::unexpected(R"(must be an object, such as {"name":"value"})");
     table kept;
     for (const auto& [name, value] : member.fields) {
         if (name == cc_header || name == bcc_header)
-            return "CC and BCC route a task to further queues; use --cc or --bcc";
+            return std::unexpected("CC and BCC route a task to further queues; use --cc or --bcc");
         if (!is_dropped_from_copies(name) && name != call_timeout_header) // of another caller
             kept.append(name, value);
     }
@@ -225,37 +234,40 @@ std::string json_task_reader::read_headers(const json_member& member) {
     return {};
 }
 
-std::string json_task_reader::read_expiration(json_member& member) {
+std::expected<void, std::string> json_task_reader::read_expiration(json_member& member) {
     if (own_.properties.expiration)
-        return R"(give either "ttl" or "expiration")";
+        return std::unexpected(R"(give either "ttl" or "expiration")");
     timed_at_ = member.at;
-    std::string fault;
     if (member.name == "ttl") {
-        std::chrono::milliseconds time{};
-        fault = parse_ttl(member.text, time);
-        member.text = object_.keep(std::to_string(time.count()));
+        const auto time = parse_ttl(member.text);
+        if (!time)
+            return std::unexpected(time.error());
+        member.text = object_.keep(std::to_string(time->count()));
     } else {
-        std::uint64_t time_ms = 0;
-        fault = read_whole(member.text, time_ms, std::uint64_t{duration_max.count()});
-        member.text = object_.keep(std::to_string(time_ms));
+        const auto time_ms = read_whole(member.text, std::uint64_t{duration_max.count()});
+        if (!time_ms)
+            return std::unexpected(time_ms.error());
+        member.text = object_.keep(std::to_string(*time_ms));
     }
     own_.properties.expiration = member.text;
-    return fault;
+    return {};
 }
 
-std::string json_task_reader::read_start(const json_member& member) {
+std::expected<void, std::string> json_task_reader::read_start(const json_member& member) {
     if (own_.start.is_given())
-        return R"(give either "delay" or "at")";
+        return std::unexpected(R"(give either "delay" or "at")");
     timed_at_ = member.at;
-    return member.name == "delay" ? parse_duration(member.text, own_.start.delay.emplace())
-                                  : parse_begin(std::string(member.text), own_.start.at.emplace());
+    return member.name == "delay" ? set_field(own_.start.delay, parse_duration(member.text))
+                                  : set_field(own_.start.at, parse_begin(std::string(member.text)));
 }
 
-std::string json_task_reader::read_routing_key(const json_member& member) {
+std::expected<void, std::string> json_task_reader::read_routing_key(const json_member& member) {
     if (!defaults_.exchange)
-        return "needs --exchange; with --exchange '' it names a queue";
+        return std::unexpected("needs --exchange; with --exchange '' it names a queue");
     own_.routing_key = member.text;
-    return member.text.empty() ? "" : fault_of_name(member.text);
+    if (std::string fault = member.text.empty() ? "" : fault_of_name(member.text); !fault.empty())
+        return std::unexpected(std::move(fault));
+    return {};
 }
 
 std::optional<line_fault> json_task_reader::check_whole() const {

@@ -7,6 +7,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <expected>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -28,15 +29,16 @@ class json_task_reader {
 
   private:
     std::optional<line_fault> read_line(std::string_view line);
-    // Each returns what is wrong, "" if nothing is.
-    std::string restore_originals(const json_member& delivery);
-    std::string restore_original(json_member& member, const json_member& original);
-    std::string read_member(json_member& member);
-    std::string read_body(const json_member& member);
-    std::string read_headers(const json_member& member);
-    std::string read_expiration(json_member& member);
-    std::string read_start(const json_member& member);
-    std::string read_routing_key(const json_member& member);
+    // On an error, each returns what is wrong.
+    std::expected<void, std::string> restore_originals(const json_member& delivery);
+    std::expected<void, std::string> restore_original(json_member& member,
+                                                      const json_member& original);
+    std::expected<void, std::string> read_member(json_member& member);
+    std::expected<void, std::string> read_body(const json_member& member);
+    std::expected<void, std::string> read_headers(const json_member& member);
+    std::expected<void, std::string> read_expiration(json_member& member);
+    std::expected<void, std::string> read_start(const json_member& member);
+    std::expected<void, std::string> read_routing_key(const json_member& member);
     std::optional<line_fault> check_whole() const;
 
     task_defaults defaults_;

@@ -9,24 +9,25 @@ namespace taskwire::tools {
 
 /// Refuses 0: a user who types 0 usually means "no expiry", but the broker would expire the task at
 /// once.
-std::string parse_ttl(std::string_view text, std::chrono::milliseconds& out) {
-    std::string fault = parse_duration(text, out);
-    if (fault.empty() && out.count() == 0)
-        return "0 would drop each task immediately unless a worker is idle; for no expiry, omit "
-               "--ttl";
-    return fault;
+std::expected<std::chrono::milliseconds, std::string> parse_ttl(std::string_view text) {
+    auto ttl = parse_duration(text);
+    if (ttl && ttl->count() == 0)
+        return std::unexpected(
+            "0 would drop each task immediately unless a worker is idle; for no expiry, omit "
+            "--ttl");
+    return ttl;
 }
 
-std::string parse_begin(const std::string& text, std::chrono::system_clock::time_point& out) {
-    wall_time found;
-    if (std::string fault = parse_time_point(text, found); !fault.empty())
-        return fault;
+std::expected<std::chrono::system_clock::time_point, std::string>
+parse_begin(const std::string& text) {
+    const auto found = parse_time_point(text);
+    if (!found)
+        return std::unexpected(found.error());
     const auto now =
         std::chrono::floor<std::chrono::milliseconds>(std::chrono::system_clock::now());
-    if (found > now + 10 * duration_max)
-        return std::format("'{}' is more than a hundred years away", text);
-    out = found;
-    return {};
+    if (*found > now + 10 * duration_max)
+        return std::unexpected(std::format("'{}' is more than a hundred years away", text));
+    return *found;
 }
 
 std::string fault_of_delay(const task_defaults& defaults, std::string_view name) {

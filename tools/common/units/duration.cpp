@@ -29,7 +29,7 @@ std::int64_t size_of_unit(std::string_view name) {
 
 } // namespace
 
-std::string parse_duration(std::string_view text, std::chrono::milliseconds& out) {
+std::expected<std::chrono::milliseconds, std::string> parse_duration(std::string_view text) {
     std::chrono::milliseconds total{0};
     std::int64_t smallest_ms = std::numeric_limits<std::int64_t>::max(); // of the units so far
     std::string_view rest = text;
@@ -42,29 +42,26 @@ std::string parse_duration(std::string_view text, std::chrono::milliseconds& out
         rest.remove_prefix(unit.size());
         const std::int64_t unit_ms = is_alone ? second_ms : size_of_unit(unit);
         if (status == std::errc::invalid_argument || unit_ms == 0 || unit_ms >= smallest_ms) {
-            return std::format("'{}' is not a duration; write 250ms, 10s, 5m, 1h, 2d, 1h30m, or a "
-                               "number of seconds",
-                               text);
+            return std::unexpected(
+                std::format("'{}' is not a duration; write 250ms, 10s, 5m, 1h, 2d, 1h30m, or a "
+                            "number of seconds",
+                            text));
         }
         smallest_ms = unit_ms;
         const auto count_max = static_cast<std::uint64_t>((duration_max - total).count() / unit_ms);
         if (status != std::errc{} || count > count_max)
-            return std::format("'{}' is longer than ten years", text);
+            return std::unexpected(std::format("'{}' is longer than ten years", text));
         total += std::chrono::milliseconds(static_cast<std::int64_t>(count) * unit_ms);
     } while (!rest.empty());
-    out = total;
-    return {};
+    return total;
 }
 
-std::string parse_positive_duration(std::string_view text, std::chrono::milliseconds& out) {
-    std::chrono::milliseconds found{0};
-    std::string fault = parse_duration(text, found);
-    if (!fault.empty())
-        return fault;
-    if (found.count() == 0)
-        return "must not be 0";
-    out = found;
-    return {};
+std::expected<std::chrono::milliseconds, std::string>
+parse_positive_duration(std::string_view text) {
+    auto duration = parse_duration(text);
+    if (duration && duration->count() == 0)
+        return std::unexpected("must not be 0");
+    return duration;
 }
 
 std::string format_duration(std::chrono::milliseconds duration) {

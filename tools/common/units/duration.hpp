@@ -1,6 +1,7 @@
 #pragma once
 
 #include <chrono>
+#include <expected>
 #include <string>
 #include <string_view>
 
@@ -12,11 +13,12 @@ inline constexpr std::chrono::milliseconds duration_max = std::chrono::hours{10 
 /// Parses a duration from the command line: a whole number and one of ms, s, m, h, d, w, or several
 /// such, the largest unit first: 1h30m.
 /// *Units*: a number alone is seconds.
-/// *Errors*: returns what is wrong, "" if nothing is; `out` is then assigned.
-std::string parse_duration(std::string_view text, std::chrono::milliseconds& out);
+/// *Errors*: returns what is wrong.
+std::expected<std::chrono::milliseconds, std::string> parse_duration(std::string_view text);
 
 /// Likewise, but refuses 0.
-std::string parse_positive_duration(std::string_view text, std::chrono::milliseconds& out);
+std::expected<std::chrono::milliseconds, std::string>
+parse_positive_duration(std::string_view text);
 
 /// For people, in about three characters of precision: 180ms, 1.9s, 29s, 5m10s, 2h05m, 3d04h.
 std::string format_duration(std::chrono::milliseconds duration);

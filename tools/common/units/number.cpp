@@ -6,17 +6,16 @@
 
 namespace taskwire::tools {
 
-std::string parse_number(std::string_view text, number_range range, std::uint64_t& out) {
+std::expected<std::uint64_t, std::string> parse_number(std::string_view text, number_range range) {
     std::uint64_t value = 0;
     const char* const end = text.data() + text.size();
     const auto [stop, fault] = std::from_chars(text.data(), end, value);
-    if (fault == std::errc{} && stop == end && value >= range.min && value <= range.max) {
-        out = value;
-        return {};
-    }
-    return range.max == number_range{}.max
-               ? std::format("'{}' is not a number of at least {}", text, range.min)
-               : std::format("'{}' is not a number from {} to {}", text, range.min, range.max);
+    if (fault == std::errc{} && stop == end && value >= range.min && value <= range.max)
+        return value;
+    return std::unexpected(
+        range.max == number_range{}.max
+            ? std::format("'{}' is not a number of at least {}", text, range.min)
+            : std::format("'{}' is not a number from {} to {}", text, range.min, range.max));
 }
 
 std::string grouped(std::uint64_t number) {

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <expected>
 #include <limits>
 #include <string>
 #include <string_view>
@@ -14,8 +15,8 @@ struct number_range {
 };
 
 /// Parses a whole number.
-/// *Errors*: returns what is wrong, "" if nothing is; `out` is then assigned.
-std::string parse_number(std::string_view text, number_range range, std::uint64_t& out);
+/// *Errors*: returns what is wrong.
+std::expected<std::uint64_t, std::string> parse_number(std::string_view text, number_range range);
 
 // Numbers for people.
 

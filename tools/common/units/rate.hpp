@@ -5,6 +5,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <expected>
 #include <format>
 #include <string>
 
@@ -31,17 +32,21 @@ inline std::string shorten_unit(const std::string& time) {
     return time;
 }
 
-/// Parses `10/s`, `100/5min`, or a bare number, which means per second. Returns what is wrong with
-/// the text, or "".
-inline std::string read_rate(const std::string& text, typed_rate& out) {
+/// Parses `10/s`, `100/5min`, or a bare number, which means per second.
+/// *Errors*: returns what is wrong.
+inline std::expected<typed_rate, std::string> read_rate(const std::string& text) {
     const std::size_t slash = text.find('/');
     std::string time = slash == std::string::npos ? "s" : shorten_unit(text.substr(slash + 1));
     if (!time.empty() && time.find_first_of("0123456789") != 0)
         time.insert(time.begin(), '1');
-    if (!parse_number(text.substr(0, slash), {1, 1'000'000'000}, out.count).empty() ||
-        !parse_positive_duration(time, out.span).empty())
-        return std::format("'{}' is not a rate such as 10/s, 30/m or 1/5s", text);
-    return out.interval() > std::chrono::days{1} ? std::format("'{}' is less than 1/d", text) : "";
+    const auto count = parse_number(text.substr(0, slash), {1, 1'000'000'000});
+    const auto span = parse_positive_duration(time);
+    if (!count || !span)
+        return std::unexpected(std::format("'{}' is not a rate such as 10/s, 30/m or 1/5s", text));
+    const typed_rate rate{*count, *span};
+    if (rate.interval() > std::chrono::days{1})
+        return std::unexpected(std::format("'{}' is less than 1/d", text));
+    return rate;
 }
 
 } // namespace taskwire::tools

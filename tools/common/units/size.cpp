@@ -21,16 +21,15 @@ int suffix_shift(std::string_view suffix) {
 
 } // namespace
 
-std::string parse_size(std::string_view text, std::uint64_t& out) {
+std::expected<std::uint64_t, std::string> parse_size(std::string_view text) {
     std::uint64_t count = 0;
     const auto [after, status] = std::from_chars(text.data(), text.data() + text.size(), count);
     const int shift = suffix_shift(text.substr(static_cast<std::size_t>(after - text.data())));
     if (status == std::errc::invalid_argument || shift < 0)
-        return std::format("'{}' is not a size; write 4096, 64K, 16M or 2G", text);
+        return std::unexpected(std::format("'{}' is not a size; write 4096, 64K, 16M or 2G", text));
     if (status != std::errc{} || count > std::numeric_limits<std::uint64_t>::max() >> shift)
-        return std::format("'{}' is too large", text);
-    out = count << shift;
-    return {};
+        return std::unexpected(std::format("'{}' is too large", text));
+    return count << shift;
 }
 
 std::string format_size(std::uint64_t size) {

@@ -77,7 +77,7 @@ std::string format_calendar_time(const std::tm& fields, const char* pattern) {
 
 } // namespace
 
-std::string parse_time_point(std::string_view text, wall_time& out) {
+std::expected<wall_time, std::string> parse_time_point(std::string_view text) {
     scanner from(text);
     std::tm parts{};
     parts.tm_year = from.number(4, 1970, 9999) - 1900;
@@ -102,15 +102,14 @@ std::string parse_time_point(std::string_view text, wall_time& out) {
     const std::time_t seconds = is_local ? std::mktime(&parts) : ::timegm(&parts);
     // The 31st of a shorter month becomes another day.
     if (!from.is_good() || !from.is_at_end() || parts.tm_mday != day)
-        return std::format("'{}' is not a time such as 2026-12-24T18:00Z", text);
+        return std::unexpected(std::format("'{}' is not a time such as 2026-12-24T18:00Z", text));
     if (const std::string zone = is_local ? missing_time_zone() : ""; !zone.empty())
-        return std::format(
+        return std::unexpected(std::format(
             "'{}' is a local time, but the time zone '{}' was not found; add an "
             "offset such as Z or +01:00, correct $TZ, or install tzdata (for a name such as "
             "US/Eastern, tzdata-legacy)",
-            text, zone);
-    out = wall_time{std::chrono::seconds{seconds}} + fraction - offset;
-    return {};
+            text, zone));
+    return wall_time{std::chrono::seconds{seconds}} + fraction - offset;
 }
 
 std::string format_utc_time(std::time_t time_s, const char* pattern) {

@@ -2,6 +2,7 @@
 
 #include <chrono>
 #include <ctime>
+#include <expected>
 #include <string>
 #include <string_view>
 
@@ -13,8 +14,8 @@ using wall_time = std::chrono::sys_time<std::chrono::milliseconds>;
 /// Parses a time from the command line: 2026-12-24T18:00Z, also with seconds, a blank for the T, or
 /// an offset such as +01:00 for the Z. Without either it is the machine's local time, whose
 /// zone must be installed.
-/// *Errors*: returns what is wrong, "" if nothing is; `out` is then assigned.
-std::string parse_time_point(std::string_view text, wall_time& out);
+/// *Errors*: returns what is wrong.
+std::expected<wall_time, std::string> parse_time_point(std::string_view text);
 
 /// Formats a time by a pattern of strftime(3). A time beyond the C library's calendar, such as a
 /// foreign timestamp in nanoseconds, is given as its number.

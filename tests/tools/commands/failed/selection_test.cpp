@@ -29,7 +29,7 @@ TEST_SUITE("failed selection") {
         selection which;
         CHECK(which.is_everything());
         CHECK(which.takes(a_task(), now_s));
-        REQUIRE(parse_pattern("no (ink|paper)$", which.error).empty());
+        REQUIRE_NOTHROW(which.error = parse_pattern("no (ink|paper)$").value());
         which.exit_status = 3;
         which.older_than = std::chrono::seconds{60};
         CHECK_FALSE(which.is_everything());
@@ -38,7 +38,7 @@ TEST_SUITE("failed selection") {
         which.exit_status = 4;
         CHECK_FALSE(which.takes(a_task(), now_s));
         which.exit_status = 3;
-        REQUIRE(parse_pattern("^no", which.error).empty());
+        REQUIRE_NOTHROW(which.error = parse_pattern("^no").value());
         CHECK_FALSE(which.takes(a_task(), now_s));
     }
 
@@ -52,8 +52,10 @@ TEST_SUITE("failed selection") {
 
     TEST_CASE("what is no pattern") {
         selection which;
-        CHECK(parse_pattern("a(b", which.error)
-                  .starts_with("'a(b' is not a valid regular expression: "));
+        const auto pattern = parse_pattern("a(b");
+        if (pattern)
+            which.error = *pattern;
+        CHECK(pattern.error_or("").starts_with("'a(b' is not a valid regular expression: "));
         CHECK(which.is_everything());
     }
 

@@ -244,13 +244,13 @@ TEST_CASE("options from the environment; a flag hides its alternatives there") {
 TEST_CASE("the window") {
     std::size_t count = 0;
     std::size_t bytes = 5;
-    CHECK(parse_window("12", count, bytes).empty());
+    CHECK(parse_window("12", count, bytes).has_value());
     CHECK(count == 12);
     CHECK(bytes == 5);
-    CHECK(parse_window("3,2M", count, bytes).empty());
+    CHECK(parse_window("3,2M", count, bytes).has_value());
     CHECK(bytes == 2097152);
     for (const char* bad : {"", "x", "1x", ",1M", "-1", "1,", "1,0", "99999999999999999999"})
-        CHECK_FALSE(parse_window(bad, count, bytes).empty());
+        CHECK_FALSE(parse_window(bad, count, bytes).has_value());
 }
 
 TEST_CASE("help fits a terminal, shows examples first and names what works only") {

@@ -14,9 +14,9 @@ void check_runs(const std::string& expression, const char* zone_name,
     CAPTURE(expression);
     const recurrence rule = parse_entry(expression, zone::named(zone_name), "q", "").when;
     for (std::size_t index = 1; index < times.size(); ++index) {
-        wall_time start;
-        REQUIRE(parse_time_point(times[index - 1] + "Z", start).empty());
-        const instant next = rule.next(std::chrono::floor<std::chrono::seconds>(start));
+        const auto start = parse_time_point(times[index - 1] + "Z");
+        REQUIRE(start.has_value());
+        const instant next = rule.next(std::chrono::floor<std::chrono::seconds>(*start));
         CHECK(format_utc(next) == times[index] + ":00Z");
     }
 }

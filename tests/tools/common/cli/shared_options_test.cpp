@@ -296,6 +296,16 @@ TEST_CASE("how long to go on without a connection") {
           "--reconnect: 'never' is not forever, no, or a time such as 60s");
 }
 
+TEST_CASE("a refused value leaves the variable unchanged") {
+    std::optional<std::chrono::milliseconds> time;
+    const auto parse = std::get<value_parser>(takes::time(time).target);
+    CHECK_FALSE(parse("soon").has_value());
+    CHECK_FALSE(time.has_value());
+    CHECK(parse("7ms").has_value());
+    CHECK_FALSE(parse("soon").has_value());
+    CHECK(time.value().count() == 7);
+}
+
 TEST_CASE("the help tells the default that the variable holds") {
     std::chrono::milliseconds time = std::chrono::minutes{7};
     CHECK(option{"--wait", takes::time(time), "So long"}.long_help() == "So long (default: 7m)");

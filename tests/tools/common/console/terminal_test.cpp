@@ -45,14 +45,10 @@ TEST_CASE("colour follows the flag, then NO_COLOR, then the terminal") {
 }
 
 TEST_CASE("--color") {
-    color_choice out = color_choice::never;
-    CHECK(parse_color_choice("auto", out) == "");
-    CHECK(out == color_choice::automatic);
-    CHECK(parse_color_choice("always", out) == "");
-    CHECK(out == color_choice::always);
-    CHECK(parse_color_choice("never", out) == "");
-    CHECK(out == color_choice::never);
-    CHECK(parse_color_choice("yes", out) == "'yes' is not one of auto, always, never");
+    CHECK(parse_color_choice("auto").value() == color_choice::automatic);
+    CHECK(parse_color_choice("always").value() == color_choice::always);
+    CHECK(parse_color_choice("never").value() == color_choice::never);
+    CHECK(parse_color_choice("yes").error_or("") == "'yes' is not one of auto, always, never");
 }
 
 TEST_CASE("a pipe is no terminal, a pseudo-terminal is one and has a width") {

@@ -39,8 +39,8 @@ TEST_CASE("a request is read when its head is complete") {
 
 TEST_CASE("an address is a port of loopback, a host and a port, or a path") {
     const auto read = [](std::string_view text) {
-        address result;
-        return parse_address(text, result).empty() ? result.text() : "refused";
+        const auto result = parse_address(text);
+        return result ? result->text() : "refused";
     };
     CHECK(read("8080") == "127.0.0.1:8080");
     CHECK(read("[::]:80") == "[::]:80");

@@ -67,7 +67,7 @@ read_result read_records(std::string_view text) {
 
 read_result read_records_at(const std::string& path, std::string_view text) {
     input_options options{.format = input_format::json_records};
-    REQUIRE(parse_json_path(path, options.records_at.emplace()).empty());
+    REQUIRE_NOTHROW(options.records_at = parse_json_path(path).value());
     return read_text(options, text);
 }
 
@@ -138,7 +138,7 @@ TEST_CASE("UTF-16 without a byte order mark gives no task, and the message names
     input_options records{.format = input_format::json_records};
     for (const auto* text : {u"[1,2]", u"{\"a\":[1]}\n", u"\"日本\""})
         check_refusal(records, text);
-    REQUIRE(parse_json_path(".a", records.records_at.emplace()).empty());
+    REQUIRE_NOTHROW(records.records_at = parse_json_path(".a").value());
     check_refusal(records, u"{\"a\":[1]}\n");
 }
 
@@ -650,9 +650,8 @@ TEST_CASE("a path selects the records of each document") {
     CHECK(read_records_at(".a", "{\"a\":[1]}\n{}")
               .tasks.starts_with("1\nline 2: the document has no"));
     CHECK(read_records_at(".a", R"({"a":[1],)").mentions("the document that starts here is not"));
-    json_path path;
     for (const char* each : {"", "..a", ".a.", ".a[", ".a[-1]", ".a[].b", ".\"a"})
-        CHECK_FALSE(parse_json_path(each, path).empty());
+        CHECK_FALSE(parse_json_path(each).has_value());
 }
 
 TEST_CASE("wherever a page is cut, only its whole elements become tasks") {

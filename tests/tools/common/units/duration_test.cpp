@@ -10,9 +10,9 @@ using taskwire::tools::spell_duration;
 namespace {
 
 milliseconds parsed(const char* text) {
-    milliseconds out{-1};
-    CHECK(parse_duration(text, out) == "");
-    return out;
+    const auto duration = parse_duration(text);
+    CHECK(duration.error_or("") == "");
+    return duration.value();
 }
 
 } // namespace
@@ -34,20 +34,19 @@ TEST_CASE("durations of the command line") {
 }
 
 TEST_CASE("what is not a duration") {
-    milliseconds out{7};
-    CHECK(parse_duration("10x", out) ==
+    CHECK(parse_duration("10x").error_or("") ==
           "'10x' is not a duration; write 250ms, 10s, 5m, 1h, 2d, 1h30m, or a number of seconds");
     for (const char* text : {"", "s", "-1s", "+1s", "1.5s", "1 s", "1sec", "1S", "1s1", " 1s",
                              "1h30", "5m1h", "1m1m", "1hm"}) {
         CAPTURE(text);
-        CHECK(parse_duration(text, out).find("is not a duration") != std::string::npos);
+        CHECK(parse_duration(text).error_or("").find("is not a duration") != std::string::npos);
     }
-    CHECK(parse_duration("87601h", out) == "'87601h' is longer than ten years");
-    CHECK(parse_duration("3650d1ms", out) == "'3650d1ms' is longer than ten years");
-    CHECK(parse_duration("99999999999999999999s", out) ==
+    CHECK(parse_duration("87601h").error_or("") == "'87601h' is longer than ten years");
+    CHECK(parse_duration("3650d1ms").error_or("") == "'3650d1ms' is longer than ten years");
+    CHECK(parse_duration("99999999999999999999s").error_or("") ==
           "'99999999999999999999s' is longer than ten years");
-    CHECK(parse_duration("18446744073709551615h", out).ends_with("longer than ten years"));
-    CHECK(out.count() == 7);
+    CHECK(parse_duration("18446744073709551615h").error_or("").ends_with("longer than ten years"));
+    CHECK_FALSE(parse_duration("10x").has_value());
 }
 
 TEST_CASE("durations for people") {

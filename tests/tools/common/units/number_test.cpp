@@ -8,15 +8,14 @@ using taskwire::tools::grouped;
 using taskwire::tools::parse_number;
 
 TEST_CASE("numbers of the command line") {
-    std::uint64_t out = 7;
-    CHECK(parse_number("65536", {1, 65'535}, out) == "'65536' is not a number from 1 to 65535");
+    CHECK(parse_number("65536", {1, 65'535}).error_or("") ==
+          "'65536' is not a number from 1 to 65535");
     for (const char* text : {"", "0", "-1", "+1", "1.5", "1x", " 1", "99999999999999999999"}) {
         CAPTURE(text);
-        CHECK(parse_number(text, {}, out).ends_with("is not a number of at least 1"));
+        CHECK(parse_number(text, {}).error_or("").ends_with("is not a number of at least 1"));
     }
-    CHECK(out == 7);
-    CHECK(parse_number("65535", {1, 65'535}, out).empty());
-    CHECK(out == 65'535);
+    CHECK_FALSE(parse_number("65536", {1, 65'535}).has_value());
+    CHECK(parse_number("65535", {1, 65'535}).value() == 65'535);
 }
 
 TEST_CASE("grouped numbers") {

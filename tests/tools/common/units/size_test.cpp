@@ -6,31 +6,23 @@ using taskwire::tools::format_size;
 using taskwire::tools::parse_size;
 
 TEST_CASE("sizes of the command line are binary") {
-    std::uint64_t out = 0;
-    CHECK(parse_size("0", out) == "");
-    CHECK(out == 0);
-    CHECK(parse_size("100", out) == "");
-    CHECK(out == 100);
-    CHECK(parse_size("64K", out) == "");
-    CHECK(out == 65'536);
-    CHECK(parse_size("16M", out) == "");
-    CHECK(out == 16'777'216);
-    CHECK(parse_size("2g", out) == "");
-    CHECK(out == 2'147'483'648);
-    CHECK(parse_size("18446744073709551615", out) == "");
-    CHECK(out == 18'446'744'073'709'551'615ULL);
+    CHECK(parse_size("0").value() == 0);
+    CHECK(parse_size("100").value() == 100);
+    CHECK(parse_size("64K").value() == 65'536);
+    CHECK(parse_size("16M").value() == 16'777'216);
+    CHECK(parse_size("2g").value() == 2'147'483'648);
+    CHECK(parse_size("18446744073709551615").value() == 18'446'744'073'709'551'615ULL);
 }
 
 TEST_CASE("what is not a size") {
-    std::uint64_t out = 7;
-    CHECK(parse_size("big", out) == "'big' is not a size; write 4096, 64K, 16M or 2G");
+    CHECK(parse_size("big").error_or("") == "'big' is not a size; write 4096, 64K, 16M or 2G");
     for (const char* text : {"", "K", "-1", "1.5M", "1 K", "1KB", "1T", "0x10"}) {
         CAPTURE(text);
-        CHECK(parse_size(text, out).find("is not a size") != std::string::npos);
+        CHECK(parse_size(text).error_or("").find("is not a size") != std::string::npos);
     }
-    CHECK(parse_size("18446744073709551616", out) == "'18446744073709551616' is too large");
-    CHECK(parse_size("18014398509481984K", out) == "'18014398509481984K' is too large");
-    CHECK(out == 7);
+    CHECK(parse_size("18446744073709551616").error_or("") == "'18446744073709551616' is too large");
+    CHECK(parse_size("18014398509481984K").error_or("") == "'18014398509481984K' is too large");
+    CHECK_FALSE(parse_size("big").has_value());
 }
 
 TEST_CASE("sizes for people") {

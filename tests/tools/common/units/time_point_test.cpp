@@ -8,15 +8,14 @@
 #include <ctime>
 
 using taskwire::tools::parse_time_point;
-using taskwire::tools::wall_time;
 
 namespace {
 
 /// Milliseconds since 1970.
 std::int64_t instant_ms(const char* text) {
-    wall_time out;
-    CHECK(parse_time_point(text, out) == "");
-    return out.time_since_epoch().count();
+    const auto time = parse_time_point(text);
+    CHECK(time.error_or("") == "");
+    return time.value().time_since_epoch().count();
 }
 
 } // namespace
@@ -47,8 +46,7 @@ TEST_CASE("a local time is refused if its zone is missing") {
     for (const char* name : {"Europe/Berlin", ":Europe/Berlin", "CET", "Etc/GMT+5", "GB-Eire",
                              "+02:00", "notes", "/nonexistent/zone"}) {
         const scoped_environment zone("TZ", name);
-        wall_time out;
-        CHECK_MESSAGE(parse_time_point("2020-07-01 12:00", out).find("was not found") !=
+        CHECK_MESSAGE(parse_time_point("2020-07-01 12:00").error_or("").find("was not found") !=
                           std::string::npos,
                       std::string(name));
         CHECK(instant_ms("2020-07-01T12:00+02:00") == 1'593'597'600'000);
@@ -73,15 +71,21 @@ TEST_CASE("a zone is a file, a POSIX rule, or UTC") {
 }
 
 TEST_CASE("what is not a time") {
-    wall_time out;
-    CHECK(parse_time_point("tomorrow", out) ==
+    CHECK(parse_time_point("tomorrow").error_or("") ==
           "'tomorrow' is not a time such as 2026-12-24T18:00Z");
     for (const char* text :
          {"", "2026-12-24", "18:00", "2026-12-24T18", "2026-12-24T24:00Z", "2026-13-24T18:00Z",
           "2026-02-29T18:00Z", "2026-12-24T18:00Y", "2026-12-24T18:00Z ", "2026-12-24T18:00:61Z",
           "2026-12-24T18:00:00.Z", "26-12-24T18:00Z", "2026-12-24T18:00+1", "+026-12-24T18:00Z"}) {
         CAPTURE(text);
-        CHECK(parse_time_point(text, out).find("is not a time") != std::string::npos);
+        CHECK(parse_time_point(text).error_or("").find("is not a time") != std::string::npos);
     }
-    CHECK(out == wall_time{});
+    CHECK_FALSE(parse_time_point("tomorrow").has_value());
+}
+
+TEST_CASE("a foreign timestamp of any size is formatted") {
+    using taskwire::tools::format_utc_time;
+    CHECK(format_utc_time(1'798'135'200) == "2026-12-24T18:00:00Z");
+    CHECK(format_utc_time(1'798'135'200'000) == "58950-08-21T00:00:00Z");
+    CHECK(format_utc_time(1'798'135'200'000'000'000) == "1798135200000000000");
 }

@@ -4,18 +4,20 @@
 #include <common/cli/takes.hpp>
 #include <common/units/size.hpp>
 
+#include <expected>
 #include <format>
 
 namespace taskwire::tools::worker {
 
 namespace {
 
-std::string parse_child_size(const std::string& text, std::uint64_t& out) {
+std::expected<std::uint64_t, std::string> parse_child_size(const std::string& text) {
     constexpr std::uint64_t size_min = std::uint64_t{1} << 20U;
-    const std::string fault = parse_size(text, out);
-    return fault.empty() && out < size_min
-               ? std::format("'{}' is less than 1M; give a size with a unit, such as 500M", text)
-               : fault;
+    auto size = parse_size(text);
+    if (size && *size < size_min)
+        return std::unexpected(
+            std::format("'{}' is less than 1M; give a size with a unit, such as 500M", text));
+    return size;
 }
 
 } // namespace

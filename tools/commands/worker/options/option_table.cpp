@@ -10,6 +10,7 @@
 #include <queues/broker/retry_delays.hpp>
 
 #include <algorithm>
+#include <expected>
 #include <format>
 #include <string_view>
 
@@ -19,9 +20,8 @@ namespace taskwire::tools::worker {
 
 namespace {
 
-std::string parse_pause_check(const std::string& text, std::chrono::milliseconds& out) {
-    out = std::chrono::years{100};
-    return text == "never" ? "" : parse_positive_duration(text, out);
+std::expected<std::chrono::milliseconds, std::string> parse_pause_check(const std::string& text) {
+    return text == "never" ? std::chrono::years{100} : parse_positive_duration(text);
 }
 
 // The largest value of --max-crashes. After more redeliveries, RabbitMQ 4 drops the task.
@@ -36,21 +36,16 @@ std::size_t processor_count() {
     return std::max<std::size_t>(1, static_cast<std::size_t>(CPU_COUNT(&allowed)));
 }
 
-std::string parse_jobs(const std::string& text, std::size_t& out) {
-    if (text == "auto") {
-        out = processor_count();
-        return {};
-    }
-    return parse_number(text, {1, job_count_max}, out);
+std::expected<std::size_t, std::string> parse_jobs(const std::string& text) {
+    return text == "auto" ? processor_count() : parse_number(text, {1, job_count_max});
 }
 
 /// Parses `10%` or `10`.
-std::string parse_percent(std::string_view text, unsigned& out) {
-    std::uint64_t value = 0;
+std::expected<unsigned, std::string> parse_percent(std::string_view text) {
     text.remove_suffix(text.ends_with('%') ? 1 : 0);
-    std::string fault = parse_number(text, {0, 100}, value);
-    out = static_cast<unsigned>(value);
-    return fault;
+    return parse_number(text, {0, 100}).transform([](std::uint64_t value) {
+        return static_cast<unsigned>(value);
+    });
 }
 
 option_value takes_statuses(scheduling::exit_statuses& out) {
@@ -230,35 +225,37 @@ option_group operation_options(worker_options& out) {
 }
 
 /// Parses a range such as `70-79`, or a single status.
-std::string parse_status_range(std::string_view text, scheduling::exit_statuses& out) {
+std::expected<scheduling::exit_statuses, std::string> parse_status_range(std::string_view text) {
     const std::size_t dash = std::min(text.find('-'), text.size());
-    std::uint64_t first = 0;
-    std::string fault = parse_number(text.substr(0, dash), {0, 255}, first);
-    std::uint64_t last = first;
-    if (fault.empty() && dash != text.size())
-        fault = parse_number(text.substr(dash + 1), {first, 255}, last);
-    for (std::uint64_t each = first; fault.empty() && each <= last; ++each)
-        out.set(each);
-    return fault;
+    const auto first = parse_number(text.substr(0, dash), {0, 255});
+    const auto last =
+        first && dash != text.size() ? parse_number(text.substr(dash + 1), {*first, 255}) : first;
+    if (!last)
+        return std::unexpected(last.error());
+    scheduling::exit_statuses statuses;
+    for (std::uint64_t each = *first; each <= *last; ++each)
+        statuses.set(each);
+    return statuses;
 }
 
 } // namespace
 
-std::string parse_exit_statuses(const std::string& text, scheduling::exit_statuses& out) {
+std::expected<scheduling::exit_statuses, std::string> parse_exit_statuses(const std::string& text) {
     scheduling::exit_statuses found;
     std::string_view rest = text;
     while (text != "none") {
         const std::size_t comma = std::min(rest.find(','), rest.size());
-        if (!parse_status_range(rest.substr(0, comma), found).empty()) {
-            return std::format("'{}' is not a list of exit statuses such as 1,3,70-79, nor none",
-                               text);
+        const auto range = parse_status_range(rest.substr(0, comma));
+        if (!range) {
+            return std::unexpected(std::format(
+                "'{}' is not a list of exit statuses such as 1,3,70-79, nor none", text));
         }
+        found |= *range;
         if (comma == rest.size())
             break;
         rest.remove_prefix(comma + 1);
     }
-    out = found;
-    return {};
+    return found;
 }
 
 command_table table_of(worker_options& out, raw_options& raw) {

@@ -2,6 +2,7 @@
 
 #include <commands/worker/worker_options.hpp>
 
+#include <expected>
 #include <optional>
 #include <string>
 #include <vector>
@@ -14,9 +15,8 @@ namespace taskwire::tools::worker {
 std::optional<std::string> parse_worker_options(const std::vector<std::string>& arguments,
                                                 worker_options& out);
 
-/// Parses exit statuses: `99` or `1,3,70-79`. Errors: returns what is wrong, "" if nothing is;
-/// `out` is then assigned.
-std::string parse_exit_statuses(const std::string& text, scheduling::exit_statuses& out);
+/// Parses exit statuses: `99` or `1,3,70-79`. Errors: returns what is wrong.
+std::expected<scheduling::exit_statuses, std::string> parse_exit_statuses(const std::string& text);
 
 /// The options with their defaults, for the manual.
 command_table manual_table();

@@ -4,6 +4,7 @@
 #include <common/units/size.hpp>
 #include <queues/broker/work_queue_name.hpp>
 
+#include <expected>
 #include <format>
 
 namespace taskwire::tools::worker {
@@ -20,10 +21,10 @@ void check_fields(const worker_options& options) {
                 "'{}' lacks its closing brace; put a name with spaces in quotes", each));
 }
 
-std::string parse_reply_timeout(const std::string& text, reply_timeouts& out) {
-    std::string fault = parse_positive_duration(text, out.unavailable);
-    out.full = out.unavailable;
-    return fault;
+std::expected<reply_timeouts, std::string> parse_reply_timeout(const std::string& text) {
+    return parse_positive_duration(text).transform([](std::chrono::milliseconds time) {
+        return reply_timeouts{.full = time, .unavailable = time};
+    });
 }
 
 } // namespace

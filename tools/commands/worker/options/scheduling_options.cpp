@@ -9,6 +9,7 @@
 
 #include <algorithm>
 #include <charconv>
+#include <expected>
 #include <format>
 #include <random>
 #include <string_view>
@@ -21,20 +22,16 @@ constexpr std::string_view decimal_digits = "0123456789";
 /// Beyond this, a permit's period would be too short for a timer.
 constexpr std::chrono::milliseconds shared_interval_min{1};
 
-std::string parse_rate(const std::string& text, std::chrono::nanoseconds& interval) {
-    typed_rate rate;
-    std::string fault = read_rate(text, rate);
-    if (fault.empty())
-        interval = rate.interval();
-    return fault;
+std::expected<std::chrono::nanoseconds, std::string> parse_rate(const std::string& text) {
+    return read_rate(text).transform(&typed_rate::interval);
 }
 
-std::string parse_shared_rate(const std::string& text, typed_rate& rate) {
-    if (std::string fault = read_rate(text, rate); !fault.empty())
-        return fault;
-    if (rate.interval() < shared_interval_min)
-        return std::format("'{}' is more than 1000/s; give each worker a --rate instead", text);
-    return "";
+std::expected<typed_rate, std::string> parse_shared_rate(const std::string& text) {
+    auto rate = read_rate(text);
+    if (rate && rate->interval() < shared_interval_min)
+        return std::unexpected(
+            std::format("'{}' is more than 1000/s; give each worker a --rate instead", text));
+    return rate;
 }
 
 /// Splits a value of --queue at its commas, except at `\,`. Blanks around a comma are dropped.
@@ -75,13 +72,13 @@ queue_choice parse_queue(const std::string& text) {
     const std::size_t colon = text.find_last_not_of(decimal_digits);
     if (colon == std::string::npos || text[colon] != ':')
         return {unescape_commas(text)};
-    std::uint64_t weight = 0;
-    if (!parse_number(text.substr(colon + 1), {1, job_count_max}, weight).empty()) {
+    const auto weight = parse_number(text.substr(colon + 1), {1, job_count_max});
+    if (!weight) {
         throw usage_error(std::format("--queue {0}: a weight is 1 to {1}; if that is the whole "
                                       "name, write {0}:1",
                                       text, job_count_max));
     }
-    return {unescape_commas(text.substr(0, colon)), static_cast<std::uint32_t>(weight)};
+    return {unescape_commas(text.substr(0, colon)), static_cast<std::uint32_t>(*weight)};
 }
 
 /// Adds one item of --queue; returns its weight.
@@ -192,9 +189,9 @@ void complete_shared_limits(const raw_scheduling& raw, worker_options& options) 
 } // namespace
 
 option_group scheduling_options(worker_options& out, raw_scheduling& raw) {
-    const auto read_shared_rate = [&out](const std::string& text, typed_rate& to) {
+    const auto read_shared_rate = [&out](const std::string& text) {
         out.shared_rate_text = text;
-        return parse_shared_rate(text, to);
+        return parse_shared_rate(text);
     };
     return {
         "Queues, rate and batches",

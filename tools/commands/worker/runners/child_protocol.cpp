@@ -24,16 +24,16 @@ constexpr std::size_t shown_answer_size_max = 60;
 std::optional<std::chrono::milliseconds> requested_delay(std::string_view message) {
     const std::string word(message.substr(0, message.find_first_of(" \t,:;")));
     const std::size_t unit_at = word.find_first_not_of("0123456789.");
-    std::chrono::milliseconds time{0};
     if (unit_at == 0 || unit_at == std::string::npos)
         return std::nullopt;
-    if (parse_duration(word, time).empty())
-        return time;
-    if (!parse_duration("1" + word.substr(unit_at), time).empty())
+    if (const auto time = parse_duration(word))
+        return *time;
+    const auto unit = parse_duration("1" + word.substr(unit_at));
+    if (!unit)
         return std::nullopt;
-    const auto scaled = time * std::strtod(word.c_str(), nullptr); // as in 1.5s
+    const auto scaled = *unit * std::strtod(word.c_str(), nullptr); // as in 1.5s
     return std::chrono::ceil<std::chrono::milliseconds>(
-        std::min<decltype(time * 1.0)>(scaled, duration_max));
+        std::min<decltype(*unit * 1.0)>(scaled, duration_max));
 }
 
 std::string with_last_line(const std::string& problem, const child_result& end) {

@@ -152,7 +152,8 @@ void child_slot::execute(child_action::spawn /*request*/) {
 child_spec child_slot::make_spec() {
     const worker_options& options = context_.options;
     child_spec spec;
-    substitute(options.command, options.body_placeholder, {.slot = number_ + 1}, spec.argv);
+    if (auto argv = substitute(options.command, options.body_placeholder, {.slot = number_ + 1}))
+        spec.argv = *std::move(argv);
     std::vector<std::string> variables =
         slot_environment(number_ + 1, options.queues.size() == 1 ? options.queues.front().name : "",
                          options.timeout);

@@ -84,10 +84,11 @@ std::optional<scheduling::run_result> command_run::make_arguments(const delivery
         const auto warn = [this](const std::string& text) {
             context_.log.warning_once("field variables", text);
         };
-        if (const std::string fault = read_fields(task.body(), options.command,
-                                                  !options.body_placeholder.empty(), warn, fields_);
-            !fault.empty())
-            return unfit("unfit for --fields: " + fault);
+        auto fields =
+            read_fields(task.body(), options.command, !options.body_placeholder.empty(), warn);
+        if (!fields)
+            return unfit("unfit for --fields: " + fields.error());
+        fields_ = *std::move(fields);
     }
     if (wants_file(options.command, options.body_placeholder)) {
         if (const system_failure why = file_.write(context_.family->file_prefix(), spec.body,
@@ -101,9 +102,11 @@ std::optional<scheduling::run_result> command_run::make_arguments(const delivery
     const std::string id = file_name_of(info_.id);
     const placeholder_values values{task.body(),   file_.path(), id,
                                     info_.attempt, info_.slot,   fields_.placeholders};
-    const std::string fault =
-        substitute(options.command, options.body_placeholder, values, spec.argv);
-    return fault.empty() ? std::nullopt : std::optional(unfit("unfit as an argument: " + fault));
+    auto argv = substitute(options.command, options.body_placeholder, values);
+    if (!argv)
+        return unfit("unfit as an argument: " + argv.error());
+    spec.argv = *std::move(argv);
+    return std::nullopt;
 }
 
 void command_run::start(const run_request& request) {

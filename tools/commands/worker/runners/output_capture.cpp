@@ -4,6 +4,7 @@
 #include <common/input/records.hpp>
 #include <common/units/size.hpp>
 
+#include <expected>
 #include <format>
 #include <memory>
 #include <utility>
@@ -19,9 +20,10 @@ record_options framing_of(chain_format format) {
             .skip_blank = format == chain_format::jsonl};
 }
 
-/// Fills `output.next_tasks`. Returns an error message, or "" on success. An empty output yields no
-/// task in any format.
-std::string split_into_tasks(chain_format format, scheduling::run_output& output) {
+/// Fills `output.next_tasks`. An empty output yields no task in any format.
+/// *Errors*: returns an error message.
+std::expected<void, std::string> split_into_tasks(chain_format format,
+                                                  scheduling::run_output& output) {
     record_splitter splitter(framing_of(format));
     splitter.feed(output.bytes);
     splitter.finish();
@@ -30,9 +32,9 @@ std::string split_into_tasks(chain_format format, scheduling::run_output& output
                output.bytes.empty() ? std::nullopt : splitter.next()) {
         if (const auto fault =
                 format == chain_format::jsonl ? reader.read(found->body) : std::nullopt) {
-            return std::format(
+            return std::unexpected(std::format(
                 "line {} of stdout: {}{}", found->line, fault->text,
-                fault->is_record ? "; to publish each line as a body, omit --then-format" : "");
+                fault->is_record ? "; to publish each line as a body, omit --then-format" : ""));
         }
         output.next_tasks.push_back(
             std::string_view(output.bytes).substr(found->at, found->body.size()));
@@ -82,9 +84,8 @@ scheduling::run_result output_capture::finish(scheduling::run_result result) {
     const auto output = std::make_shared<scheduling::run_output>();
     output->bytes = std::move(bytes_);
     if (is_success(result) && !options_->next_queue.empty())
-        if (const std::string fault = split_into_tasks(options_->next_format, *output);
-            !fault.empty())
-            return unfit(std::move(result), fault);
+        if (const auto status = split_into_tasks(options_->next_format, *output); !status)
+            return unfit(std::move(result), status.error());
     result.output = output;
     return result;
 }

@@ -26,8 +26,9 @@ struct replacement {
     std::string_view text;
 };
 
-std::string substitute_argument(std::string_view argument,
-                                const std::vector<replacement>& replacements, std::string& out) {
+std::expected<void, std::string> substitute_argument(std::string_view argument,
+                                                     const std::vector<replacement>& replacements,
+                                                     std::string& out) {
     out.clear();
     for (std::size_t position = 0; position < argument.size();) {
         const auto found = std::ranges::find_if(replacements, [&](const replacement& each) {
@@ -38,11 +39,13 @@ std::string substitute_argument(std::string_view argument,
             continue;
         }
         if (found->text.contains('\0'))
-            return "the body contains NUL, which no argument can; use stdin or {file}";
+            return std::unexpected(
+                "the body contains NUL, which no argument can; use stdin or {file}");
         if (out.size() + found->text.size() > argument_size_max) {
-            return std::format("the body has {} and makes an argument longer than the system's "
-                               "128 KiB; use stdin or {{file}}",
-                               format_size(replacements.front().text.size()));
+            return std::unexpected(
+                std::format("the body has {} and makes an argument longer than the system's "
+                            "128 KiB; use stdin or {{file}}",
+                            format_size(replacements.front().text.size())));
         }
         out += found->text;
         position += found->placeholder.size();
@@ -113,12 +116,11 @@ std::optional<std::string_view> find_task_placeholder(const std::vector<std::str
     return std::nullopt;
 }
 
-std::string substitute(const std::vector<std::string>& argv, std::string_view body_placeholder,
-                       const placeholder_values& values, std::vector<std::string>& out) {
-    if (body_placeholder.empty()) {
-        out = argv;
-        return {};
-    }
+std::expected<std::vector<std::string>, std::string>
+substitute(const std::vector<std::string>& argv, std::string_view body_placeholder,
+           const placeholder_values& values) {
+    if (body_placeholder.empty())
+        return argv;
     const std::string attempt = std::to_string(values.attempt);
     const std::string slot = std::to_string(values.slot);
     std::vector<replacement> replacements = {{body_placeholder, values.body},
@@ -130,18 +132,17 @@ std::string substitute(const std::vector<std::string>& argv, std::string_view bo
         replacements.push_back({placeholder, text});
     std::vector<std::string> result = argv;
     for (std::size_t at = 1; at < argv.size(); ++at) {
-        std::string error = substitute_argument(argv[at], replacements, result[at]);
-        if (!error.empty())
-            return error;
+        if (const auto status = substitute_argument(argv[at], replacements, result[at]); !status)
+            return std::unexpected(status.error());
         if (result[at].starts_with('-') && !argv[at].starts_with('-') &&
             !is_negative_number(result[at]) && is_among_options(argv, at)) {
-            return std::format("{0} starts with a dash, so the command could take it as an option; "
-                               "write -- {0}, or ./{0} for a file",
-                               argv[at]);
+            return std::unexpected(
+                std::format("{0} starts with a dash, so the command could take it as an option; "
+                            "write -- {0}, or ./{0} for a file",
+                            argv[at]));
         }
     }
-    out = std::move(result);
-    return {};
+    return result;
 }
 
 } // namespace taskwire::tools::worker

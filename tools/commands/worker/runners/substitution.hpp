@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <expected>
 #include <optional>
 #include <span>
 #include <string>
@@ -37,9 +38,10 @@ bool wants_file(const std::vector<std::string>& argv, std::string_view body_plac
 /// choose what is executed. `body_placeholder` stands for the body; if it is "", nothing is
 /// replaced. Other braces stay, and inserted text is not searched again. An argument must not get a
 /// leading dash, unless it is a number, or follows `--` or the LINE of `sh -c`.
-/// *Errors*: returns what is wrong, "" if nothing is; `out` is then assigned.
-std::string substitute(const std::vector<std::string>& argv, std::string_view body_placeholder,
-                       const placeholder_values& values, std::vector<std::string>& out);
+/// *Errors*: returns what is wrong.
+std::expected<std::vector<std::string>, std::string>
+substitute(const std::vector<std::string>& argv, std::string_view body_placeholder,
+           const placeholder_values& values);
 
 /// One of the placeholders in `argv` that differ from task to task, if there is any.
 std::optional<std::string_view> find_task_placeholder(const std::vector<std::string>& argv,

@@ -147,34 +147,37 @@ field_values map_to_variables(const json_object& object, const std::vector<std::
     return result;
 }
 
-std::string read_variables(const json_object& object, const std::vector<std::string>& command,
-                           const std::function<void(const std::string&)>& warn, task_fields& out) {
+std::expected<std::vector<std::string>, std::string>
+read_variables(const json_object& object, const std::vector<std::string>& command,
+               const std::function<void(const std::string&)>& warn) {
     const field_values values = map_to_variables(object, command);
     for (const std::string& argument : command) {
         for (const std::string_view name : find_required_variables(argument)) {
             const auto found = values.find(name);
             if (found == values.end() && variable_name("", name) != name)
-                return std::format("${} is not set, because variables are in upper case", name);
+                return std::unexpected(
+                    std::format("${} is not set, because variables are in upper case", name));
             if (found == values.end())
-                return std::format("the field for ${} is missing or null", name);
+                return std::unexpected(std::format("the field for ${} is missing or null", name));
             if (!found->second.fault.empty())
-                return found->second.fault;
+                return std::unexpected(found->second.fault);
         }
     }
+    std::vector<std::string> variables;
     for (const auto& [name, value] : values)
         if (value.fault.empty())
-            out.variables.push_back(std::format("{}={}", name, value.text));
+            variables.push_back(std::format("{}={}", name, value.text));
         else
             warn(std::format("${} is not set: {}", name.substr(0, shown_field_name_size),
                              value.fault));
-    return {};
+    return variables;
 }
 
 } // namespace
 
-std::string read_fields(std::string_view body, const std::vector<std::string>& command,
-                        bool has_placeholders, const std::function<void(const std::string&)>& warn,
-                        task_fields& out) {
+std::expected<task_fields, std::string>
+read_fields(std::string_view body, const std::vector<std::string>& command, bool has_placeholders,
+            const std::function<void(const std::string&)>& warn) {
     std::vector<std::string> names;
     for (const std::string& argument :
          std::span(command).subspan(has_placeholders ? 1 : command.size()))
@@ -182,20 +185,25 @@ std::string read_fields(std::string_view body, const std::vector<std::string>& c
             names.push_back(std::move(each));
     json_object object;
     if (const auto fault = split_fields(body, object)) {
-        return std::format("the body is not a JSON object{}{}",
-                           names.empty() ? ""
-                                         : std::format(", so it has no field '{}'", names.front()),
-                           trimmed(body).starts_with('{') ? std::format(" ({})", fault->text) : "");
+        return std::unexpected(std::format(
+            "the body is not a JSON object{}{}",
+            names.empty() ? "" : std::format(", so it has no field '{}'", names.front()),
+            trimmed(body).starts_with('{') ? std::format(" ({})", fault->text) : ""));
     }
+    task_fields fields;
     for (const std::string& name : names) {
         std::optional<std::string> text = find_path(object, name);
         if (!text)
-            return describe_missing(object, name);
+            return std::unexpected(describe_missing(object, name));
         if (std::string fault = check_value(name, *text); !fault.empty())
-            return fault;
-        out.placeholders.emplace_back(std::format("{{.{}}}", name), *std::move(text));
+            return std::unexpected(std::move(fault));
+        fields.placeholders.emplace_back(std::format("{{.{}}}", name), *std::move(text));
     }
-    return read_variables(object, command, warn, out);
+    auto variables = read_variables(object, command, warn);
+    if (!variables)
+        return std::unexpected(variables.error());
+    fields.variables = *std::move(variables);
+    return fields;
 }
 
 void set_field_variables(const task_fields& fields, std::vector<std::string>& environment) {

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <expected>
 #include <functional>
 #include <string>
 #include <string_view>
@@ -20,10 +21,10 @@ struct task_fields {
 /// variable. A field is required if `command` uses it as a placeholder, or as a variable without a
 /// default. A string gives its text, null counts as missing, and all other values stay JSON, as
 /// they are written. `warn` is called for each field that cannot get a variable.
-/// *Errors*: returns an error message, or "" on success. `out` is complete only on success.
-std::string read_fields(std::string_view body, const std::vector<std::string>& command,
-                        bool has_placeholders, const std::function<void(const std::string&)>& warn,
-                        task_fields& out);
+/// *Errors*: returns an error message.
+std::expected<task_fields, std::string>
+read_fields(std::string_view body, const std::vector<std::string>& command, bool has_placeholders,
+            const std::function<void(const std::string&)>& warn);
 
 /// Adds the fields' variables to `environment`. First removes any inherited field variables, which
 /// are present if the worker was started by another task's command.

@@ -231,11 +231,10 @@ asio::awaitable<void> permit_client::listen(std::uint64_t number, consumer permi
             const delivery message = co_await permit.next();
             if (number != last_number_ || roll_call_id_.empty())
                 continue;
-            std::uint64_t position = 0;
             const std::string text(message.properties().message_id.value_or(""));
-            if (message.properties().correlation_id == roll_call_id_ &&
-                parse_number(text, {0, scheduling::unlimited}, position).empty())
-                received_positions_.push_back(position);
+            const auto position = parse_number(text, {0, scheduling::unlimited});
+            if (message.properties().correlation_id == roll_call_id_ && position)
+                received_positions_.push_back(*position);
             else
                 roll_call_id_.clear();
             roll_call_progress_.now();

@@ -233,15 +233,12 @@ TEST_SUITE("worker options") {
 
 TEST_SUITE("exit statuses") {
     TEST_CASE("lists and ranges") {
-        scheduling::exit_statuses found;
-        CHECK(parse_exit_statuses("1,3,70-72", found).empty());
+        const scheduling::exit_statuses found = parse_exit_statuses("1,3,70-72").value();
         CHECK(found.count() == 5);
         for (const std::size_t each : {1U, 3U, 70U, 71U, 72U})
             CHECK(found[each]);
-        CHECK(parse_exit_statuses("0-255", found).empty());
-        CHECK(found.all());
-        CHECK(parse_exit_statuses("none", found).empty());
-        CHECK(found.none());
+        CHECK(parse_exit_statuses("0-255").value().all());
+        CHECK(parse_exit_statuses("none").value().none());
     }
 
     TEST_CASE("nonsense is refused and changes nothing") {
@@ -249,10 +246,12 @@ TEST_SUITE("exit statuses") {
         found.set(5);
         for (const char* text : {"", "x", "256", "-1", "3-", "5-3", "1,,2", "1,", "1-2-3", " 1"}) {
             CAPTURE(text);
-            CHECK_FALSE(parse_exit_statuses(text, found).empty());
+            const auto statuses = parse_exit_statuses(text);
+            CHECK_FALSE(statuses.has_value());
+            found = statuses.value_or(found);
         }
         CHECK(found.count() == 1);
-        CHECK(parse_exit_statuses("one", found) ==
+        CHECK(parse_exit_statuses("one").error_or("") ==
               "'one' is not a list of exit statuses such as 1,3,70-79, nor none");
     }
 }

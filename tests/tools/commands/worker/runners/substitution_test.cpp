@@ -15,9 +15,9 @@ namespace {
 using list = std::vector<std::string>;
 
 list substituted(const list& argv, const placeholder_values& values) {
-    list out;
-    CHECK(substitute(argv, "{}", values, out) == "");
-    return out;
+    const auto result = substitute(argv, "{}", values);
+    CHECK(result.error_or("") == "");
+    return result.value();
 }
 
 } // namespace
@@ -33,12 +33,10 @@ TEST_CASE("placeholders in arguments") {
 }
 
 TEST_CASE("another placeholder for the body, or none at all") {
-    list out;
     const list find = {"find", "-exec", "rm", "{}", ";", "%", "{id}"};
-    CHECK(substitute(find, "%", {.body = "/", .id = "42"}, out) == "");
-    CHECK(out == list{"find", "-exec", "rm", "{}", ";", "/", "42"});
-    CHECK(substitute(find, "", {.body = "/", .id = "42"}, out) == "");
-    CHECK(out == find);
+    CHECK(substitute(find, "%", {.body = "/", .id = "42"}).value() ==
+          list{"find", "-exec", "rm", "{}", ";", "/", "42"});
+    CHECK(substitute(find, "", {.body = "/", .id = "42"}).value() == find);
 }
 
 TEST_CASE("a file is written only for who names it") {
@@ -57,25 +55,24 @@ TEST_CASE("what was put in is not looked at again") {
 }
 
 TEST_CASE("what an argument cannot hold") {
-    list out = {"untouched"};
     const std::string nul = "a\0b"s;
-    CHECK(substitute({"cmd", "{}"}, "{}", {.body = nul}, out) ==
+    CHECK(substitute({"cmd", "{}"}, "{}", {.body = nul}).error_or("") ==
           "the body contains NUL, which no argument can; use stdin or {file}");
     CHECK(substituted({"cmd", "{file}"}, {.body = nul, .file = "/f"}) == list{"cmd", "/f"});
     const std::string most(131'071, 'x');
     CHECK(substituted({"cmd", "{}"}, {.body = most}) == list{"cmd", most});
-    CHECK(substitute({"cmd", "{}"}, "{}", {.body = most + "x"}, out) ==
+    CHECK(substitute({"cmd", "{}"}, "{}", {.body = most + "x"}).error_or("") ==
           "the body has 128 KiB and makes an argument longer than the system's 128 KiB; use stdin "
           "or {file}");
-    CHECK_FALSE(substitute({"cmd", "-{}"}, "{}", {.body = most}, out).empty());
-    CHECK(out == list{"untouched"});
+    const auto refusal = substitute({"cmd", "-{}"}, "{}", {.body = most});
+    CHECK_FALSE(refusal.error_or("").empty());
+    CHECK_FALSE(refusal.has_value());
 }
 
 TEST_CASE("a task must not give an argument a leading dash") {
     const auto is_unfit = [](const list& argv, std::string_view text) {
         const std::vector<std::pair<std::string, std::string>> fields{{"{.a}", std::string(text)}};
-        list out;
-        return !substitute(argv, "{}", {.body = text, .fields = fields}, out).empty();
+        return !substitute(argv, "{}", {.body = text, .fields = fields}).has_value();
     };
     for (const char* text : {"--help", "-v", "-", "--", "-1x", "-inf", "-.", "-1e", "- a"})
         CHECK_MESSAGE(is_unfit({"gzip", "{}"}, text), text);

@@ -13,15 +13,14 @@ namespace {
 /// Returns the text for the placeholder in `argument`, or all variables if it has none. On failure,
 /// returns the error message.
 std::string field_text(std::string_view body, const std::string& argument) {
-    task_fields found;
     std::string text;
     const auto warn = [&text](const std::string& warning) { text += "[" + warning + "]"; };
-    if (std::string fault = read_fields(body, {"command", argument}, true, warn, found);
-        !fault.empty())
-        return fault;
-    for (const std::string& each : found.variables)
+    const auto found = read_fields(body, {"command", argument}, true, warn);
+    if (!found)
+        return found.error();
+    for (const std::string& each : found->variables)
         text += each + " ";
-    return found.placeholders.empty() ? text : found.placeholders.front().second;
+    return found->placeholders.empty() ? text : found->placeholders.front().second;
 }
 
 } // namespace

@@ -13,7 +13,7 @@ using namespace std::chrono_literals;
 
 retry_policy parsed(const std::string& text) {
     retry_policy rules;
-    CHECK(parse_retry_delays(text, rules.delays) == "");
+    CHECK_NOTHROW(rules.delays = parse_retry_delays(text).value());
     return rules;
 }
 
@@ -121,9 +121,11 @@ TEST_SUITE("delays") {
         retry_policy rules;
         for (const char* text : {"", "*", "none*", "1s,", ",1s", "1s*,2s", "0", "1s,,2s", "x"}) {
             CAPTURE(text);
-            CHECK_FALSE(parse_retry_delays(text, rules.delays).empty());
+            const auto delays = parse_retry_delays(text);
+            CHECK_FALSE(delays.has_value());
+            rules.delays = delays.value_or(rules.delays);
         }
-        CHECK(parse_retry_delays("50h,1200h", rules.delays) ==
+        CHECK(parse_retry_delays("50h,1200h").error_or("") ==
               "'1200h' is longer than the broker's maximum delay of 49d17h");
         CHECK(rules.delays.times == retry_delays{}.times);
     }
