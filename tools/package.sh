@@ -4,7 +4,6 @@ set -euo pipefail
 
 root=$(cd "$(dirname "$0")/.." && pwd)
 . "$root/tests/support/steps.sh"
-. "$root/tests/support/builds.sh"
 out=$root/build/packages
 log=$root/build/package.log
 site=$root/build/native/html
@@ -20,15 +19,14 @@ Installs what is missing (Debian 12), and writes into build/packages:
   taskwire-*-linux-*.tar.gz               static program, manual, site, completions, systemd unit
   SHA256SUMS
 
-  --arm64   also the tarball for arm64, by Debian's cross compiler
+  --arm64   also the tarball for arm64, by the cross compiler of Debian testing; needs root
 END
 }
 
 pack_native() {
     local build=$root/build/native
     step build
-    quietly "$log" cmake -S "$root" --preset release -B "$build" \
-        -DCMAKE_CXX_COMPILER="$debian_compiler"
+    quietly "$log" cmake -S "$root" --preset release -B "$build"
     quietly "$log" cmake --build "$build"
     quietly "$log" cmake --build "$build" --target docs
     quietly "$log" cpack --config "$build/CPackConfig.cmake" -B "$out"
@@ -43,15 +41,12 @@ pack_arm64() {
     local build=$root/build/arm64
     local libraries=$build/libraries
     step arm64
-    "$root/tests/support/packages.sh" arm64
+    quietly "$log" "$root/tests/support/cross_compiler.sh" aarch64-linux-gnu
     quietly "$log" "$root/tests/support/foreign_libraries.sh" arm64 "$libraries" \
-        libssl-dev libhttp-parser-dev
+        libasio-dev libcli11-dev libhttp-parser-dev libssl-dev libutfcpp-dev nlohmann-json3-dev
     quietly "$log" cmake -S "$root" --preset release -B "$build" -DCMAKE_SYSTEM_NAME=Linux \
-        -DCMAKE_SYSTEM_PROCESSOR=aarch64 -DCMAKE_CXX_COMPILER=aarch64-linux-gnu-g++ \
-        "-DTASKWIRE_HTTP_PARSER_LIBRARY=$libraries/usr/lib/aarch64-linux-gnu/libhttp_parser.a" \
-        "-DOPENSSL_INCLUDE_DIR=$libraries/usr/include" \
-        "-DOPENSSL_SSL_LIBRARY=$libraries/usr/lib/aarch64-linux-gnu/libssl.a" \
-        "-DOPENSSL_CRYPTO_LIBRARY=$libraries/usr/lib/aarch64-linux-gnu/libcrypto.a"
+        -DCMAKE_SYSTEM_PROCESSOR=aarch64 "-DCMAKE_PREFIX_PATH=$libraries/usr" \
+        "-DCMAKE_CXX_COMPILER=$root/build/cross/bin/aarch64-linux-gnu-g++" -DOPENSSL_USE_STATIC_LIBS=ON
     quietly "$log" "$root/tools/packaging/tarball.sh" "$build" arm64 "$out" "$site"
     step_done "static program"
 }
@@ -62,6 +57,7 @@ main() {
     -h | --help) usage && return ;;
     *) usage >&2 && return 64 ;;
     esac
+    "$root/tests/support/toolchain.sh"
     step packages
     "$root/tests/support/packages.sh" build docs packaging
     step_done "everything is installed"

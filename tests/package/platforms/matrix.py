@@ -79,8 +79,6 @@ def check(row: Row) -> str:
             return "unavailable"
         try:
             build(toolchain)
-            if not row.runs:
-                return "linked"
             with toolchain.running_emulator():
                 run_tests(toolchain)
                 if row.examples:
