@@ -4,6 +4,7 @@
 
 #include "consuming.hpp"
 
+using namespace std::chrono_literals;
 using namespace taskwire;
 using namespace taskwire::test;
 

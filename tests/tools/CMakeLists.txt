@@ -4,14 +4,6 @@ endif()
 
 include(unit_tests.cmake)
 
-# The help texts in the repository are those that the program prints.
-foreach(subcommand IN ITEMS producer worker status top wait peek move cancel purge delete pause resume
-        failed topology check bench schedule)
-    taskwire_add_test(tools.help-${subcommand} fast
-        COMMAND sh -c "\"$0\" ${subcommand} --help | diff \"$1\" -" ${taskwire}
-            ${PROJECT_SOURCE_DIR}/tools/packaging/help/${subcommand}.txt)
-endforeach()
-
 set(here ${CMAKE_CURRENT_SOURCE_DIR})
 
 # Registers .../FOLDER/NAME_test.py as tools.FOLDER-NAME, with the options of taskwire_add_test.

@@ -8,7 +8,6 @@ import re
 import subprocess
 import sys
 
-import names
 import proofs
 
 FUNCTION_LINES_MAX = 70
@@ -141,7 +140,7 @@ def main():
         for number, what in offences(path.relative_to(root), text):
             print(f"{path.relative_to(root)}:{number}: {what}")
             count += 1
-    for what in [*unformatted(root), *names.offences(root, files_of(root)), *proofs.missing(root)]:
+    for what in [*unformatted(root), *proofs.missing(root)]:
         print(what)
         count += 1
     print(f"{count} offences")

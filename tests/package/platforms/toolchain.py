@@ -61,7 +61,7 @@ class Toolchain:
     def cmake_options(self, *prefixes: pathlib.Path) -> list[str]:
         # Debian's packages unpack into usr, and conda's for Windows into Library.
         prefixes += (self.libraries, self.libraries / "usr", self.libraries / "Library", self.headers)
-        return ["--no-warn-unused-cli", *map(self.expand, self.row.cmake),
+        return ["-Wno-unused-cli", *map(self.expand, self.row.cmake),
                 "-DCMAKE_PREFIX_PATH=" + ";".join(map(str, prefixes)),
                 "-DCMAKE_CROSSCOMPILING_EMULATOR=" + ";".join(self.emulator.split())]
 

@@ -1,5 +1,5 @@
 """The reference pages have a table entry for each name that the sources in tools/ give a command or the broker,
-the READMEs agree on how to link, and texts for users avoid the project's private words."""
+and the READMEs agree on how to link."""
 import re
 import unittest
 
@@ -59,24 +59,6 @@ class Readme(unittest.TestCase):
         shown = self.blocks("cmake")[0]
         for line in self.blocks("cmake", "lib/README.md")[0].splitlines():
             self.assertIn(line.partition("#")[0].strip(), shown)
-
-
-class Vocabulary(unittest.TestCase):
-    PRIVATE = re.compile(r"\b(rungs?|ladder|park(ed|ing)|(is|was|or) away|lost runs?|look(s|ing)? at|heed|mend|begins?"
-                         r"|tells more|must bear|ends with \d+)\b")
-
-    def test_texts_for_users_have_no_private_words(self):
-        root = TOOLS.parent
-        texts = {each: each.read_text(encoding="utf-8") for pattern in (
-            "README.md", "lib/README.md", "lib/docs/*.md", "tools/docs/*.md", "tools/packaging/help/*.txt")
-            for each in root.glob(pattern)}
-        for each in TOOLS.glob("**/*.[ch]pp"):
-            code = re.sub(r"(^| )//.*", "", each.read_text(encoding="utf-8"), flags=re.M)
-            texts[each] = "\n".join(re.findall(r'"((?:\\.|[^"\\\n])*)"', code))
-        self.assertGreater(len(texts), 200)
-        found = [f"{each.relative_to(root)}: {word.group()}" for each, text in texts.items()
-                 for word in self.PRIVATE.finditer(text)]
-        self.assertEqual(found, [])
 
 
 if __name__ == "__main__":

@@ -20,7 +20,6 @@ command_help help_text() {
                      {"taskwire failed mails rm all --older 30d", "delete old tasks"}},
         .description =
             {"Without an action, the list comes after a summary by error. ls prints only the list.",
-             // NOLINTNEXTLINE(bugprone-suspicious-missing-comma): one paragraph
              "An ID is a message id as ls prints it, the tag that prefixes the output of the task, "
              "or a unique prefix of at least four characters. show takes one ID.",
              "ls and show keep all tasks and their order, unless a length limit drops tasks. Only "

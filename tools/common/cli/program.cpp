@@ -48,7 +48,7 @@ std::string remedy_for(const invocation& call, const correction& meant) {
 
 void remember_own_passwords(const invocation& call) {
     std::ranges::for_each(call.arguments, remember_passwords);
-    for (char** each = environ; *each != nullptr; ++each)
+    for (const char* const* each = environ; *each != nullptr; ++each)
         if (const std::string_view variable = *each;
             variable.starts_with("TASKWIRE_") || variable.starts_with("AMQP_URL="))
             remember_passwords(variable);

@@ -351,7 +351,7 @@ void connection_pool::watch_idle_time() {
 /// Removes the purpose's own connection from the pool, and returns it. Returns null if the purpose
 /// has no connection, or only shares one.
 connection_ptr connection_pool::take(purpose use) {
-    slot& own_slot = slot_of(use);
+    const slot& own_slot = slot_of(use);
     if (own_slot.shares_until || !own_slot.connection)
         return nullptr;
     connection_ptr taken = own_slot.connection;

@@ -31,7 +31,6 @@ command_help help_text() {
              "acknowledged. Otherwise the task is retried with backoff, and moved to QUEUE.failed "
              "after the last attempt. If a worker dies, the broker redelivers its tasks. A task "
              "can therefore run more than once, so make commands idempotent.",
-             // NOLINTNEXTLINE(bugprone-suspicious-missing-comma): one paragraph
              "In the arguments of COMMAND, {} is replaced with the body, {file} with the path of a "
              "file that contains the body, {id} with the message id, {attempt} with the attempt "
              "number, and {slot} with the slot number. With {} or {file}, the body is not on "

@@ -200,8 +200,9 @@ bool child_slot::is_still_starting() {
 void child_slot::execute(child_action::send_request /*request*/) {
     if (!run_)
         return;
-    if (!supervisor_.has_answered() && output_capture::is_needed(context_.options, *run_->task)) {
-        run_->is_sent = false;
+    run_state& run = *run_;
+    if (!supervisor_.has_answered() && output_capture::is_needed(context_.options, *run.task)) {
+        run.is_sent = false;
         if (is_still_starting())
             return; // each check_request tries again
         child_.drain(output_stream::standard_output);
@@ -211,12 +212,12 @@ void child_slot::execute(child_action::send_request /*request*/) {
     const std::string ticket = make_ticket(shared_.random);
     const worker_options& options = context_.options;
     request_.clear();
-    append_request(request_, *run_->task, ticket,
-                   options.queues[run_->label.queue.value_or(0)].name, options);
+    append_request(request_, *run.task, ticket, options.queues[run.label.queue.value_or(0)].name,
+                   options);
     scanner_.expect(ticket);
-    run_->is_sent = true;
-    if (output_capture::is_needed(options, *run_->task))
-        run_->captured.emplace(options);
+    run.is_sent = true;
+    if (output_capture::is_needed(options, *run.task))
+        run.captured.emplace(options);
     input_.send(request_);
     if (request_.capacity() > kept_request_size_max)
         std::string().swap(request_);
@@ -283,9 +284,10 @@ void child_slot::execute(child_action::terminate request) {
 // --- what the child does
 
 void child_slot::on_stdout(const answer_scanner::result& scanned) {
-    if (run_ && run_->is_sent && run_->captured &&
-        (supervisor_.has_answered() || input_.descriptor() < 0 || is_request_read())) {
-        if (!run_->captured->take(scanned.output))
+    output_capture* const captured =
+        run_ && run_->is_sent && run_->captured ? &*run_->captured : nullptr;
+    if (captured && (supervisor_.has_answered() || input_.descriptor() < 0 || is_request_read())) {
+        if (!captured->take(scanned.output))
             return call(&child_supervisor::abort_run);
     } else if (!scanned.output.empty()) {
         output().take(output_stream::standard_output, scanned.output);

@@ -116,7 +116,7 @@ asio::awaitable<void> permit_client::open_check_channel() {
     try {
         if (!pool_.is_sharing(purpose::control))
             co_await pool_.open_side_channel(request_risk::always);
-    } catch (const error&) { // any other error says nothing about channels
+    } catch (const error&) { // NOLINT(bugprone-empty-catch): it says nothing about channels
     }
     co_await pool_.await_closed_channels();
     try {
