@@ -369,8 +369,8 @@ class connection {
     template <class Keep>
     publish_result publish_body(channel_id where, const message_head& head, std::string_view body,
                                 Keep&& keep);
-    [[nodiscard]] std::error_code write_message(channel& target, const message_head& head,
-                                                std::string_view body);
+    [[nodiscard]] errc write_message(channel& target, const message_head& head,
+                                     std::string_view body);
     void copy_body(std::uint16_t channel, std::string_view rest);
     void splice_body(std::uint16_t channel, std::string_view rest);
     void write_method(std::uint16_t channel, method_id id, std::string_view arguments);

@@ -189,7 +189,7 @@ TASKWIRE_INLINE publish_result connection::publish_body(channel_id where, const 
     if (!target->flow_active)
         return {errc::flow_stopped};
     const bool is_confirmed = target->mode == channel_mode::confirm;
-    std::error_code fault;
+    errc fault{};
     if (is_confirmed && head.is_mandatory()) {
         const auto method = head.method();
         auto properties = head.properties();
@@ -198,7 +198,7 @@ TASKWIRE_INLINE publish_result connection::publish_body(channel_id where, const 
     } else {
         fault = write_message(*target, head, body);
     }
-    if (fault)
+    if (fault != errc{})
         return {fault};
     if (output_queue::is_large(body.size()))
         splice_body(where.number, keep());
@@ -229,8 +229,7 @@ publish_result connection::publish(channel_id where, const message_head& head, l
 
 /// Method, header and bodies go out as one run: nothing else of the channel may come in between. A
 /// large body is the caller's to write.
-std::error_code connection::write_message(channel& target, const message_head& head,
-                                          std::string_view body) {
+errc connection::write_message(channel& target, const message_head& head, std::string_view body) {
     const auto sizes = head.measure();
     if (sizes.fault != errc{})
         return sizes.fault;

@@ -174,9 +174,7 @@ struct with_error {
 
 /// Registers a handler's cancellation slot: `core.cancel(operation)` will run on the strand.
 template <class Slot, class Core>
-operation_id connect_slot(Slot slot, const std::shared_ptr<Core>& core) {
-    if (!slot.is_connected())
-        return 0;
+operation_id assign_slot(Slot slot, const std::shared_ptr<Core>& core) {
     const auto operation = next_operation();
     slot.assign([weak = std::weak_ptr<Core>{core}, operation](asio::cancellation_type) {
         if (auto strong = weak.lock())
@@ -184,6 +182,12 @@ operation_id connect_slot(Slot slot, const std::shared_ptr<Core>& core) {
                     [strong, operation] { strong->cancel(operation); });
     });
     return operation;
+}
+
+/// Likewise if the handler has a slot. Most have none, and must not pay for a call.
+template <class Slot, class Core>
+TASKWIRE_INLINE operation_id connect_slot(Slot slot, const std::shared_ptr<Core>& core) {
+    return slot.is_connected() ? assign_slot(slot, core) : 0;
 }
 
 /// Calls `start(core, operation, done)`, being on the strand; `done` completes the handler.
