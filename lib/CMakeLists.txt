@@ -128,9 +128,9 @@ add_library(taskwire_client STATIC ${client_sources} ${task_format_sources} ${re
     ${printing_sources})
 if(NOT TASKWIRE_PROGRAM_ONLY)
     target_sources(taskwire_client PRIVATE ${blocking_sources} ${work_queue_sources} ${loop_sources})
+    # A unity build keeps the parts in separate objects, so a program links only those that it uses.
+    set_target_properties(taskwire_client PROPERTIES UNITY_BUILD_MODE GROUP)
 endif()
-# A unity build keeps these parts in separate objects, so a program links only those that it uses.
-set_target_properties(taskwire_client PROPERTIES UNITY_BUILD_MODE GROUP)
 foreach(part IN ITEMS client task_format reply printing blocking work_queue loop)
     set_source_files_properties(${${part}_sources} PROPERTIES UNITY_GROUP ${part})
 endforeach()

@@ -171,12 +171,13 @@ failed_tests() { # failed_tests BUILD
 }
 
 ctest_in() { # ctest_in BUILD LABEL-REGEX CTEST-OPTION...
-    local cores selection=(-L "^($2)\$")
+    local cores shares=5 selection=(-L "^($2)\$")
     [[ ! $reruns_failed ]] || selection+=(-R "$(failed_tests "$1")")
     # schedule.cmake gives each test its share. Beyond four cores the shared broker is the limit.
     cores=$(nproc)
     ((cores <= 4)) || cores=4
-    ctest --test-dir "$root/$(folder_of "$1")" "${selection[@]}" -j $((5 * cores)) \
+    [[ $2 != *default ]] || shares=7 # it mostly waits, and no build runs in the background
+    ctest --test-dir "$root/$(folder_of "$1")" "${selection[@]}" -j $((shares * cores)) \
         "${@:3}" "${ctest_options[@]}"
 }
 

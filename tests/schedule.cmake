@@ -36,7 +36,7 @@ set(waiting_tests lib.client lib.consumer lib.loss lib.refusal blocking.scripted
 function(taskwire_schedule result name suffix)
     taskwire_recorded_time(seconds ${name} "${suffix}")
     list(JOIN waiting_tests "|" endings)
-    # run.sh gives ctest five of these "processors" for each core.
+    # run.sh gives ctest five to seven of these "processors" for each core.
     if(name MATCHES "(^|[-.])(${endings})$")
         set(${result} COST ${seconds} PROCESSORS 2 PARENT_SCOPE)
     else()

@@ -25,22 +25,25 @@ string(REPLACE -O3 -O2 CMAKE_CXX_FLAGS_RELEASE "${CMAKE_CXX_FLAGS_RELEASE}")
 
 include(folders.cmake)
 
-# All folders in a few translation units. Most of the time to compile a folder goes into templates
-# that the other folders instantiate too. With the tests, the scheduler stays apart: one of them
-# checks that its object does no I/O.
+# All folders in two translation units of similar size. Most of the time to compile a folder goes into
+# templates that the other folders instantiate too. `hot` has the code that runs for each task.
+# `cold` parses options or waits for the broker, so it is optimised less. With the tests, the
+# scheduler stays apart: one of them checks that its object does no I/O.
 add_library(taskwire_tools_unity STATIC EXCLUDE_FROM_ALL ${all_sources})
 set_target_properties(taskwire_tools_unity PROPERTIES UNITY_BUILD ON UNITY_BUILD_MODE GROUP)
 foreach(source IN LISTS all_sources)
     if(TASKWIRE_BUILD_TESTS AND source MATCHES "^commands/worker/scheduler/")
         set_source_files_properties(${source} PROPERTIES UNITY_GROUP scheduler)
-    elseif(source MATCHES "^(commands/worker|common/(health|io|process))/")
-        set_source_files_properties(${source} PROPERTIES UNITY_GROUP worker)
-    elseif(source MATCHES "^(common|main|queues/broker|commands/(bench|check|producer))/")
-        set_source_files_properties(${source} PROPERTIES UNITY_GROUP rest)
+    elseif(source MATCHES "^(common|main|commands/(bench|producer|worker))/"
+            AND NOT source MATCHES "^(common/cli|commands/worker/options)/")
+        set_source_files_properties(${source} PROPERTIES UNITY_GROUP hot)
     else()
-        set_source_files_properties(${source} PROPERTIES UNITY_GROUP operations)
+        set_source_files_properties(${source} PROPERTIES UNITY_GROUP cold)
     endif()
 endforeach()
+set_source_files_properties(
+    ${CMAKE_CURRENT_BINARY_DIR}/CMakeFiles/taskwire_tools_unity.dir/Unity/unity_cold_cxx.cxx
+    PROPERTIES COMPILE_OPTIONS $<$<CONFIG:Release,RelWithDebInfo>:-O1>)
 target_include_directories(taskwire_tools_unity PUBLIC .)
 target_include_directories(taskwire_tools_unity SYSTEM PRIVATE
     ${TASKWIRE_CLI11_INCLUDE_DIR} ${TASKWIRE_UTFCPP_INCLUDE_DIR})

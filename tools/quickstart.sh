@@ -66,8 +66,8 @@ start_build() {
     mkdir -p "$build"
     # Sources that compile as one read their headers once, which saves most of the time. Twenty
     # tasks need no optimisation, which would take longer than they do.
-    quietly "$build/build.log" cmake -S "$root" -B "$build" -G Ninja -DCMAKE_BUILD_TYPE=Release \
-        '-DCMAKE_CXX_FLAGS_RELEASE=-O0 -DNDEBUG' \
+    quietly "$build/build.log" cmake -S "$root" -B "$build" -G Ninja -DCMAKE_BUILD_TYPE=Debug \
+        '-DCMAKE_CXX_FLAGS_DEBUG=-O0 -DNDEBUG' \
         -DTASKWIRE_BUILD_TESTS=OFF -DTASKWIRE_BUILD_EXAMPLES=OFF -DTASKWIRE_INSTALL=OFF \
         -DTASKWIRE_PROGRAM_ONLY=ON -DTASKWIRE_UNITY_BUILD=ON
     NINJA_STATUS='[%f/%t] ' ninja -C "$build" taskwire-cli </dev/null >"$build/build.log" 2>&1 &

@@ -12,14 +12,14 @@ namespace taskwire::tools {
 namespace {
 
 /// The short options without a value: -u may follow them in the same argument.
-constexpr std::string_view flags = "0hlqvwy";
+constexpr std::string_view flag_letters = "0hlqvwy";
 
 /// Where the URL begins if `argument` takes one: at its end if the URL is the next argument.
 std::optional<std::size_t> url_position(std::string_view argument) {
     const std::string_view name = argument.substr(0, argument.find('='));
     if (name == "--url" || name == "--to-url" || name == "--api-url")
         return std::min(name.size() + 1, argument.size());
-    const std::size_t letter = argument.find_first_not_of(flags, 1);
+    const std::size_t letter = argument.find_first_not_of(flag_letters, 1);
     if (letter == std::string_view::npos || argument.front() != '-' || argument[letter] != 'u')
         return std::nullopt;
     return letter + 1;

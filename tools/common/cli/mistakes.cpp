@@ -110,7 +110,7 @@ void check_value(const command_table& table, const argument_list& arguments,
 
 /// Returns the argument as it was typed, of which `unclaimed` may be only the remainder. For
 /// example, from `-qx` CLI11 takes -q and leaves `-x` unclaimed.
-std::string origin_of(const std::string& unclaimed, const argument_list& arguments) {
+std::string typed_argument(const std::string& unclaimed, const argument_list& arguments) {
     if (std::ranges::count(arguments, unclaimed) > 0)
         return unclaimed;
     const auto found = std::ranges::find_if(arguments, [&](const std::string& each) {
@@ -140,7 +140,7 @@ void refuse_mistakes(const command_table& table, const std::vector<std::string>&
             refuse(table, each);
     for (const std::string& each : parsed.unclaimed) {
         if (each.size() > 1 && each.starts_with('-'))
-            refuse(table, origin_of(each, arguments));
+            refuse(table, typed_argument(each, arguments));
         const std::string_view text = without_dashes(each);
         const bool is_pasted = text.size() + 1 < each.size() && !text.starts_with(' ');
         const bool is_first = &each == &parsed.unclaimed.front();
