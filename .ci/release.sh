@@ -4,10 +4,10 @@ set -euo pipefail
 cd "$(dirname "$0")/.."
 . tests/support/steps.sh
 
-previous_release=6c2d313e # 0.7.0
+previous_release=$(<.ci/previous-release)
 
 # The suites that differ most between RabbitMQ versions, after the probes and the contract suite.
-older_brokers=(3.13 4.0 4.2)
+older_brokers=(3.10 3.13 4.0 4.2)
 older_broker_suites=(
     broker.facts broker.facts-configured contract.asio contract.blocking contract.loop contract.lives
     broker.consume broker.handler broker.hosted broker.publish broker.recovery
@@ -17,8 +17,8 @@ older_broker_suites=(
     tools.worker-delays_and_priorities tools.worker-retries
 )
 
-# The oldest compiler, the newest one with Boost.Asio, 32 bits, big-endian, and another system.
-matrix_rows=(gcc-11 clang-newest arm32 s390x windows)
+# Another standard library, another Asio, 32 bits, big-endian, and another system.
+matrix_rows=(libcxx boost-asio arm32 s390x windows)
 
 # These mostly wait, so each runs beside the next step, which must use another build folder.
 waiting_steps=(lease)
@@ -46,6 +46,7 @@ for_each_step() { # for_each_step FUNCTION: calls FUNCTION NAME COMMAND...
     for group in $(tests/run.sh --list-groups); do
         has_own_step "$group" || "$1" "$group" tests/run.sh --group "$group"
     done
+    "$1" analyzer tests/checks/tidy/lint.py --analyze
     "$1" older-brokers test_older_brokers
     "$1" lives tests/run.sh --broker 4.3 --long contract.lives
     "$1" fuzz sh -c 'tests/support/packages.sh build fuzz && fuzz/run.sh all 120'
@@ -72,12 +73,14 @@ has_word() { [[ " ${*:2} " == *" $1 "* ]]; } # has_word WORD LIST...
 # True for the groups that a step of their own replaces.
 has_own_step() { has_word "$1" "${older_brokers[@]/#/rabbitmq-}" fuzz matrix; }
 
+# The tests on Debian 12's own RabbitMQ have no version in their names, and the step `tests` has run
+# those of the default tier.
 test_older_brokers() {
     local suite version
     tests/run.sh "${older_brokers[@]/#/--group=rabbitmq-}" \
-        -R "^($(IFS='|' && echo "${older_broker_suites[*]}"))@" || return
+        -R "^($(IFS='|' && echo "${older_broker_suites[*]}"))(@|\$)" || return
     for suite in "${older_broker_suites[@]}"; do
-        for version in "${older_brokers[@]}"; do
+        for version in "${older_brokers[@]:1}"; do
             grep -qF "name=\"$suite@$version\"" build/tests/report.xml ||
                 { echo "there is no test $suite@$version; correct older_broker_suites" && return 1; }
         done
@@ -100,19 +103,14 @@ require_unchanged_tree() {
         fail "the working tree differs from commit ${commit:0:8}; commit the changes, and start again"
 }
 
-require_version() { # require_version PROGRAM MINIMUM FOUND
-    printf '%s\n' "$2" "$3" | sort --version-sort --check=quiet ||
-        fail "a release is tested with $1 $2 or newer, but PATH has ${3:-none}; conda-forge has it"
-}
-
 check_preconditions() {
     require_unchanged_tree
     if ((EUID != 0)) || ! command -v micromamba >/dev/null; then
         fail "installing all RabbitMQ versions needs root and micromamba"
     fi
-    require_version GCC 16 "$(c++ -dumpfullversion)"
-    require_version CMake 4.4 "$(cmake --version | awk '{ print $3; exit }')"
-    require_version Node.js 26 "$(node -p process.versions.node)"
+    tests/support/toolchain.sh
+    (($(node -p 'parseInt(process.versions.node)') >= 26)) ||
+        fail "a release is tested with Node.js 26 or newer; conda-forge has it"
 }
 
 print_step() { printf '%-18s %s\n' "$1" "${*:2}"; }

@@ -21,12 +21,22 @@ jobs:
       - name: Install git, so that the checkout has a history
         run: |
           apt-get update
-          apt-get install -y --no-install-recommends ca-certificates git
+          apt-get install -y --no-install-recommends bzip2 ca-certificates curl git
           git config --system --add safe.directory "$GITHUB_WORKSPACE"
       - uses: actions/checkout@v4
         with:
-          fetch-depth: 0 # the number of commits selects the rotating tests
+          fetch-depth: 0 # for the linter, and the number of commits selects the rotating tests
           persist-credentials: false
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 26
+      - name: Install GCC 16 and CMake 4.4
+        run: |
+          tools/install_toolchain.sh "$RUNNER_TEMP/gcc-16"
+          echo "$RUNNER_TEMP/gcc-16/bin" >>"$GITHUB_PATH"
       - run: .ci/run
 
   # The library and its tests without a broker. Remove continue-on-error once a job has passed.
@@ -39,7 +49,8 @@ jobs:
         with:
           persist-credentials: false
       - run: |
-          brew install asio doctest ninja openssl@3
+          brew install asio cmake doctest llvm ninja openssl@3
+          echo "CXX=$(brew --prefix llvm)/bin/clang++" >>"$GITHUB_ENV"
           echo "$(brew --prefix openssl@3)/bin" >>"$GITHUB_PATH" # for the tests' certificates
       - run: cmake --preset library-tests -DOPENSSL_ROOT_DIR="$(brew --prefix openssl@3)"
       - run: cmake --build --preset library-tests -- -k0
@@ -59,6 +70,7 @@ jobs:
       - uses: actions/checkout@v4
         with:
           persist-credentials: false
+      - run: pip install 'cmake>=4.4'
       - run: vcpkg install asio doctest openssl --triplet x64-windows
       - run: >
           cmake --preset library-tests -G "Visual Studio 17 2022"
