@@ -196,8 +196,7 @@ class consumer : public detail::settling<consumer> {
         else
             return detail::initiate_value<settle_result>(
                 handle_.core(), std::forward<Token>(token),
-                [method, where = which.channel](detail::consumer_core& self, detail::operation_id,
-                                                auto done) { done(self.settle(where, method)); });
+                detail::settle_request{which.channel, method});
     }
     template <class Token>
     auto aim_for(proto::subscription::aim wanted, Token&& token) const {

@@ -124,6 +124,51 @@ TEST_SUITE("handler") {
         take(std::move(running));
     }
 
+    TEST_CASE("no acknowledgement overtakes the settlement of a batch that ends behind another") {
+        backlog work;
+        mailbox second_started;
+        mailbox first_ended;
+        std::promise<settle_result> rejection;
+        const auto handler = [&](std::span<const delivery> batch) {
+            if (batch.front().body() == "0") {
+                second_started.next();
+                work.block_strand();
+                asio::defer(work.threads, [&] { first_ended.put(""); });
+                return;
+            }
+            second_started.put("");
+            first_ended.next();
+            work.subscriber.reject(batch.front(), /*requeue=*/false,
+                                   [&](settle_result result) { rejection.set_value(result); });
+            asio::defer(work.threads, [&] { work.resumed.put(""); });
+        };
+        auto running = work.subscriber.run_batches(asio::bind_executor(work.threads, handler),
+                                                   {.size_max = backlog::size / 2},
+                                                   {.concurrency = 2}, use_future);
+        CHECK(take(rejection.get_future()) == settle_result::sent);
+        take(work.subscriber.drain(use_future));
+        take(std::move(running));
+        CHECK(work.rest().empty());
+    }
+
+    TEST_CASE("a close does not acknowledge a delivery whose requeue is behind it") {
+        backlog work;
+        mailbox closed;
+        auto running = work.run_without_strand([&](const delivery& task) {
+            if (task.body() != "4")
+                return;
+            closed.next();
+            work.subscriber.nack(task, /*requeue=*/true, asio::detached);
+            asio::defer(work.threads, [&] { work.resumed.put(""); });
+        });
+        work.expect_calls(0, 4);
+        auto closing = work.subscriber.close(use_future);
+        closed.put("");
+        take(std::move(closing));
+        take(std::move(running));
+        CHECK(work.rest().ends_with("456789"));
+    }
+
     TEST_CASE("a thread starts no further delivery after its handler has asked for the end") {
         for (const bool drains : {true, false}) {
             backlog work;

@@ -292,10 +292,8 @@ asio::awaitable<settle_result> settle(std::shared_ptr<consumer_core> core, proto
                                       Method method) {
     if (core->queue().on_strand())
         co_return core->settle(where, method);
-    co_return co_await initiate_value<settle_result>(
-        core, asio::use_awaitable, [method, where](consumer_core& self, operation_id, auto done) {
-            done(self.settle(where, method));
-        });
+    co_return co_await initiate_value<settle_result>(core, asio::use_awaitable,
+                                                     settle_request{where, method});
 }
 
 template settle_result consumer_core::settle(proto::channel_id, const spec::basic::ack&);

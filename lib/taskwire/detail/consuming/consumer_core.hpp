@@ -89,6 +89,9 @@ class consumer_core : public std::enable_shared_from_this<consumer_core> {
     /// A drain or a close is on its way to the strand. Any thread may call these two.
     void request_end() { is_end_requested_ = true; }
     const std::atomic<bool>& is_end_requested() const { return is_end_requested_; }
+    /// Does a settlement that the program has started wait for the strand? It may be a handler's
+    /// own, which `run` must not overtake. Any thread may start one.
+    bool has_queued_settlement() const { return queued_settlement_count_ != 0; }
     /// They learn of interruptions, and a settlement with `multiple` leaves them out.
     void set_failed_deliveries(std::weak_ptr<failed_deliveries> failed) {
         failed_ = std::move(failed);
@@ -207,6 +210,9 @@ class consumer_core : public std::enable_shared_from_this<consumer_core> {
     void on_closed();
 
   private:
+    template <class Method>
+    friend class settle_request;
+
     using aim = proto::subscription::aim;
     using state = proto::subscription::state;
 
@@ -310,6 +316,7 @@ class consumer_core : public std::enable_shared_from_this<consumer_core> {
     bool belongs_to_client_ = false;
     bool is_run_by_threads_ = false;
     std::atomic<bool> is_end_requested_ = false;
+    std::atomic<unsigned> queued_settlement_count_ = 0;
     bool is_renewal_due_ = false;
     bool was_paused_ = false;        ///< by our own basic.cancel, since the last basic.consume
     bool may_lack_bindings_ = false; ///< it heals its queue, which it has left unwatched
@@ -359,6 +366,30 @@ struct drain_request {
 
     asio::cancellation_slot coroutine{}; ///< of the coroutine that awaits it; only compared
     std::thread::id thread{};            ///< that has got its future
+};
+
+/// Starts a settlement of the program. Method: ack, nack or reject.
+template <class Method>
+class settle_request {
+  public:
+    settle_request(proto::channel_id channel, const Method& method)
+        : channel_(channel), method_(method) {}
+
+    void on_dispatch(consumer_core& consumer) {
+        ++consumer.queued_settlement_count_;
+        is_queued_ = true;
+    }
+    template <class Done>
+    void operator()(consumer_core& consumer, operation_id /*operation*/, Done done) const {
+        if (is_queued_)
+            --consumer.queued_settlement_count_;
+        done(consumer.settle(channel_, method_));
+    }
+
+  private:
+    proto::channel_id channel_;
+    Method method_;
+    bool is_queued_ = false;
 };
 
 /// The next delivery; does not suspend when it has come already.

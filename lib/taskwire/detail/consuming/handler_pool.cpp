@@ -53,11 +53,10 @@ void handler_pool::start(operation_id operation, close_callback done) {
 }
 
 void handler_pool::open_remote_handler() {
-    remote_ = std::make_shared<remote_handler>(consumer().queue());
+    remote_ = std::make_shared<remote_handler>(consumer());
     remote_->open(handler_, options_.concurrency);
     if (lookahead::suits(handler_))
-        remote_->look_ahead(consumer(), *failed_,
-                            [this](const delivery& task) { return is_startable(task); });
+        remote_->look_ahead(*failed_, [this](const delivery& task) { return is_startable(task); });
 }
 
 /// Ends with the exception of `wait_next` or `wait_batch`.

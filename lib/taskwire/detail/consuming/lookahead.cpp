@@ -47,11 +47,13 @@ void lookahead::on_finished(std::vector<delivery>& deliveries) {
 }
 
 void lookahead::flush() {
-    for (auto& deliveries : finished_)
-        acknowledge(deliveries);
     std::vector<delivery> latest;
     calls_.take_finished(latest);
-    acknowledge(latest);
+    on_finished(latest);
+    if (consumer_.has_queued_settlement())
+        return;
+    for (auto& deliveries : finished_)
+        acknowledge(deliveries);
 }
 
 /// Acknowledgements are merged only in the order of their tags.

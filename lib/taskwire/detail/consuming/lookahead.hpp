@@ -32,7 +32,8 @@ class lookahead : public std::enable_shared_from_this<lookahead> {
     void recall();
     /// Takes the deliveries, and acknowledges them soon.
     void on_finished(std::vector<delivery>& deliveries);
-    /// Acknowledges all finished deliveries now, because the channel is about to close.
+    /// Acknowledges all finished deliveries now, because the channel is about to close. If that
+    /// could overtake a handler's own settlement, the close returns them to their queue instead.
     void flush();
 
   private:

@@ -12,16 +12,15 @@ void remote_handler::open(const any_handler& handler, std::size_t loop_count) {
     ended_.reserve(loop_count);
     const auto resume = [weak = weak_from_this()] {
         if (const auto self = weak.lock())
-            self->resume_loops();
+            self->on_calls_ended();
     };
     calls_ = std::make_shared<call_queue>(
         handler, loop_count, [home = home_.get_strand(), resume] { asio::post(home, resume); });
     lifetime_.async_wait([held = guard_.hold(*this)](std::error_code) {});
 }
 
-void remote_handler::look_ahead(consumer_core& consumer, failed_deliveries& failed,
-                                lookahead::start_rule may_start) {
-    lookahead_ = std::make_shared<lookahead>(consumer, failed, *calls_, std::move(may_start));
+void remote_handler::look_ahead(failed_deliveries& failed, lookahead::start_rule may_start) {
+    lookahead_ = std::make_shared<lookahead>(consumer_, failed, *calls_, std::move(may_start));
 }
 
 void remote_handler::recall() {
@@ -77,8 +76,9 @@ void remote_handler::top_up() {
         lookahead_->top_up();
 }
 
-/// Acknowledgements are merged only in the order of their tags.
-void remote_handler::resume_loops() {
+/// Acknowledgements are merged only in the order of their tags. A handler may have settled a
+/// delivery itself, without waiting for the result; its loop then resumes behind that settlement.
+void remote_handler::on_calls_ended() {
     calls_->take_ended(ended_, finished_);
     if (lookahead_)
         lookahead_->on_finished(finished_);
@@ -86,7 +86,16 @@ void remote_handler::resume_loops() {
         const auto& batch = calls_->at(loop).batch;
         return batch.empty() ? 0 : batch.front().delivery_tag();
     });
-    for (const auto loop : ended_)
+    if (ended_.empty() || !consumer_.has_queued_settlement())
+        return resume_loops(ended_);
+    post_to(home_.get_strand(), [weak = weak_from_this(), numbers = ended_] {
+        if (const auto self = weak.lock())
+            self->resume_loops(numbers);
+    });
+}
+
+void remote_handler::resume_loops(const std::vector<std::size_t>& numbers) {
+    for (const auto loop : numbers)
         waiting_loops_[loop]();
     if (!is_start_due_)
         top_up();

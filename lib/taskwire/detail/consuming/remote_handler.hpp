@@ -19,14 +19,14 @@ namespace taskwire::detail {
 /// *Thread safety*: only on the strand.
 class remote_handler : public std::enable_shared_from_this<remote_handler> {
   public:
-    explicit remote_handler(completion_queue& home)
-        : home_(home), lifetime_(home.get_strand(), never) {}
+    /// The consumer must outlive `close`.
+    explicit remote_handler(consumer_core& consumer)
+        : consumer_(consumer), home_(consumer.queue()), lifetime_(home_.get_strand(), never) {}
 
     /// The loops have the numbers below `loop_count`.
     void open(const any_handler& handler, std::size_t loop_count);
-    /// Lets the threads take further deliveries themselves. Both objects must outlive `close`.
-    void look_ahead(consumer_core& consumer, failed_deliveries& failed,
-                    lookahead::start_rule may_start);
+    /// Lets the threads take further deliveries themselves. `failed` must outlive `close`.
+    void look_ahead(failed_deliveries& failed, lookahead::start_rule may_start);
     /// See `lookahead`.
     void recall();
     void flush();
@@ -49,9 +49,11 @@ class remote_handler : public std::enable_shared_from_this<remote_handler> {
 
     void start_calls();
     void top_up();
-    void resume_loops();
+    void on_calls_ended();
+    void resume_loops(const std::vector<std::size_t>& numbers);
     void abandon();
 
+    consumer_core& consumer_;
     completion_queue& home_;
     /// Never expires. If the io_context destroys its wait, the waiting loops are abandoned.
     asio::steady_timer lifetime_;
