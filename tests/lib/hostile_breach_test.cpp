@@ -229,6 +229,9 @@ TEST_SUITE("hostile-breach") {
                     with.far.send_bytes(method(2, b::ack{tag, multiple}) +
                                         method(2, b::nack{tag, multiple, false}) +
                                         method(1, b::ack{tag, multiple}));
+        // The client must have read them all, or one would be about the next message.
+        with.far.send_bytes(delivery_of(1, "last"));
+        CHECK(take(with.from.next(use_future)).body() == "last");
         with.expect_healthy(1);
         with.far.send(2, b::ack{1, false});
         with.far.send(2, b::nack{1, true, true});
