@@ -24,8 +24,7 @@ set(client_sources
     taskwire/detail/async/records.cpp
     taskwire/detail/async/unread_failures.cpp
     taskwire/detail/broker/broker_facts.cpp
-    taskwire/detail/consuming/batch_collector.cpp
-    taskwire/detail/consuming/call_queue.cpp
+    taskwire/detail/broker/declared_queue.cpp
     taskwire/detail/consuming/consumer_buffer.cpp
     taskwire/detail/consuming/consumer_closing.cpp
     taskwire/detail/consuming/consumer_core.cpp
@@ -35,22 +34,17 @@ set(client_sources
     taskwire/detail/consuming/consumer_opening.cpp
     taskwire/detail/consuming/consumer_saving.cpp
     taskwire/detail/consuming/consumer_warnings.cpp
-    taskwire/detail/consuming/declared_queue.cpp
-    taskwire/detail/consuming/delivery_saver.cpp
-    taskwire/detail/consuming/delivery_saver_closing.cpp
-    taskwire/detail/consuming/executor_work.cpp
-    taskwire/detail/consuming/failed_deliveries.cpp
-    taskwire/detail/consuming/failed_queue_writer.cpp
-    taskwire/detail/consuming/handler_pool.cpp
-    taskwire/detail/consuming/handler_pool_settling.cpp
-    taskwire/detail/consuming/limit_watch.cpp
-    taskwire/detail/consuming/lookahead.cpp
-    taskwire/detail/consuming/remote_handler.cpp
-    taskwire/detail/consuming/requeue_schedule.cpp
-    taskwire/detail/consuming/retry_plan.cpp
-    taskwire/detail/consuming/rpc_core.cpp
-    taskwire/detail/consuming/rpc_reply.cpp
-    taskwire/detail/consuming/run_setup.cpp
+    taskwire/detail/handlers/batch_plan.cpp
+    taskwire/detail/handlers/call_queue.cpp
+    taskwire/detail/handlers/executor_work.cpp
+    taskwire/detail/handlers/handler_driver.cpp
+    taskwire/detail/handlers/handler_machine.cpp
+    taskwire/detail/handlers/handler_machine_failures.cpp
+    taskwire/detail/handlers/handler_pool.cpp
+    taskwire/detail/handlers/handler_pool_ending.cpp
+    taskwire/detail/handlers/replier.cpp
+    taskwire/detail/handlers/requeue_schedule.cpp
+    taskwire/detail/handlers/retry_plan.cpp
     taskwire/detail/publishing/confirm_watch.cpp
     taskwire/detail/publishing/flush_timer.cpp
     taskwire/detail/publishing/observing.cpp
@@ -68,6 +62,11 @@ set(client_sources
     taskwire/detail/recovery/restoration_healing.cpp
     taskwire/detail/recovery/restoration_members.cpp
     taskwire/detail/recovery/restoration_topology.cpp
+    taskwire/detail/rpc/rpc_core.cpp
+    taskwire/detail/saving/delivery_saver.cpp
+    taskwire/detail/saving/delivery_saver_closing.cpp
+    taskwire/detail/saving/failed_queue_writer.cpp
+    taskwire/detail/saving/limit_watch.cpp
     taskwire/detail/session/channel_core.cpp
     taskwire/detail/session/connection_core.cpp
     taskwire/detail/session/outgoing.cpp
@@ -137,7 +136,7 @@ endforeach()
 if(WIN32)
     # The section names of an object file are limited to 10 MB, which one unit would exceed.
     set(consuming_sources ${client_sources})
-    list(FILTER consuming_sources INCLUDE REGEX /consuming/)
+    list(FILTER consuming_sources INCLUDE REGEX "/(consuming|handlers|rpc|saving)/")
     set_source_files_properties(${consuming_sources} PROPERTIES UNITY_GROUP consuming)
     target_sources(taskwire_client PRIVATE taskwire/detail/transport/windows_roots.cpp)
     target_link_libraries(taskwire_client PUBLIC crypt32)

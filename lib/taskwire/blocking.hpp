@@ -152,9 +152,10 @@ class consumer {
     /// A handler that returns a `std::string` or a `response` answers requests, as with `reply`. It
     /// is faster, because most direct replies need not wait for a confirm.
     ///
-    /// Several threads may call it at once. The options of the first call apply to all later calls
-    /// on this consumer.
-    /// *Errors*: throws if the consumer ends for another reason, and if `concurrency` is not 1.
+    /// Several threads may call it at once, but not beside `run_batches`. A lower prefetch is
+    /// raised to their number, except for a stream or an exclusive consumer. The options of the
+    /// first call apply to all later calls on this consumer. *Errors*: throws if the consumer ends
+    /// for another reason, and if `concurrency` is not 1.
     template <std::invocable<const delivery&> Handler>
     void run(Handler&& handler, const run_options& options = {}) const {
         using result = std::invoke_result_t<Handler&, const delivery&>;

@@ -2,7 +2,7 @@
 #include <taskwire/blocking.hpp>
 
 #include <taskwire/detail/blocking/blocking_states.hpp>
-#include <taskwire/detail/consuming/rpc_reply.hpp>
+#include <taskwire/detail/handlers/replier.hpp>
 #include <taskwire/detail/session/channel_core.hpp>
 
 namespace taskwire::blocking {

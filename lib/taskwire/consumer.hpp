@@ -11,6 +11,7 @@
 #include <taskwire/connection.hpp>
 #include <taskwire/detail/consuming/consumer_core.hpp>
 #include <taskwire/detail/consuming/settling.hpp>
+#include <taskwire/detail/handlers/any_handler.hpp>
 #include <taskwire/proto/saturating.hpp>
 
 namespace taskwire {
@@ -74,8 +75,9 @@ class consumer : public detail::settling<consumer> {
     }
     /// Like `run`, but calls `handler(std::span<const delivery>)` for batches, and sends no
     /// replies. A batch that throws is retried in place. After three failures, or one of
-    /// redeliveries or with a `permanent_error`, each of its messages becomes a batch of its own.
-    /// `on_throw` and `attempts_max` apply only to batches of one.
+    /// redeliveries or with a `permanent_error`, it is halved, and so is each half that fails.
+    /// `on_throw` and `attempts_max` apply only to batches of one. The handler may settle some
+    /// deliveries itself; its result applies to the others.
     template <std::invocable<const std::span<const delivery>&> Handler,
               class Token = asio::use_awaitable_t<>>
     auto run_batches(Handler&& handler, const batch_options& batching = {},
@@ -196,7 +198,9 @@ class consumer : public detail::settling<consumer> {
         else
             return detail::initiate_value<settle_result>(
                 handle_.core(), std::forward<Token>(token),
-                detail::settle_request{which.channel, method});
+                [which, method](detail::consumer_core& self, detail::operation_id, auto done) {
+                    done(self.settle(which.channel, method));
+                });
     }
     template <class Token>
     auto aim_for(proto::subscription::aim wanted, Token&& token) const {

@@ -3,7 +3,7 @@
 #include <taskwire/loop_client.hpp>
 
 #include <taskwire/channel.hpp>
-#include <taskwire/detail/consuming/handler_observer.hpp>
+#include <taskwire/detail/handlers/handler_observer.hpp>
 #include <taskwire/detail/loop/loop_state.hpp>
 
 namespace taskwire {

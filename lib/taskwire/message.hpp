@@ -17,8 +17,11 @@ namespace taskwire {
 class delivery;
 namespace detail {
 class consumer_core;
+/// What a handler is called for: a batch, or a single delivery.
+using delivery_span = std::span<const delivery>;
 /// When its consumer has received it.
 inline time_point arrival_of(const delivery& message);
+inline void set_arrival(delivery& message, time_point arrival);
 template <class Method>
 struct reply_of;
 } // namespace detail
@@ -121,6 +124,7 @@ class TASKWIRE_OWNER delivery : private detail::no_adl::delivery_fields {
   private:
     friend detail::consumer_core;
     friend time_point detail::arrival_of(const delivery& message);
+    friend void detail::set_arrival(delivery& message, time_point arrival);
     friend detail::reply_of<spec::basic::get>;
 
     delivery(proto::channel_id channel, const spec::basic::deliver& method,
@@ -147,6 +151,10 @@ class TASKWIRE_OWNER delivery : private detail::no_adl::delivery_fields {
 
 inline time_point detail::arrival_of(const delivery& message) {
     return message.received_at_;
+}
+
+inline void detail::set_arrival(delivery& message, time_point arrival) {
+    message.received_at_ = arrival;
 }
 
 /// The result of `basic.get`.

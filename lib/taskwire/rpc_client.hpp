@@ -4,7 +4,7 @@
 #include <optional>
 
 #include <taskwire/client.hpp>
-#include <taskwire/detail/consuming/rpc_core.hpp>
+#include <taskwire/detail/rpc/rpc_core.hpp>
 #include <taskwire/rpc_options.hpp>
 
 namespace taskwire {

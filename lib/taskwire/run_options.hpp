@@ -61,7 +61,7 @@ struct run_options {
     std::size_t deferred_count_max = 1'000;
     /// The calls of the handler for one message, which is then retried in place; 0 is no limit.
     /// After the last one, the message moves to the queue `QUEUE.failed`. It is rejected instead
-    /// with `on_throw::reject`, a declared x-dead-letter-exchange or a server-named queue, and
+    /// with `on_throw::reject`, a declared x-dead-letter-exchange or a temporary queue, and
     /// skipped in a stream.
     std::uint32_t attempts_max = 0;
 };
@@ -73,6 +73,9 @@ struct batch_options {
     std::uint16_t size_max = 100;
     /// How long a partial batch waits for more deliveries while a handler is free.
     std::chrono::milliseconds wait_max{100};
+    /// The most bytes in a batch, by `delivery::size`; a larger message runs alone. The prefetch is
+    /// raised no further than such batches need, judging by the messages that have arrived.
+    std::size_t bytes_max = std::size_t{16} << 20U;
 };
 
 /// A handler throws this if a retry cannot help. Its message is treated as after the last of

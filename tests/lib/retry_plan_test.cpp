@@ -2,7 +2,7 @@
 
 #include <doctest/doctest.h>
 
-#include <taskwire/detail/consuming/retry_plan.hpp>
+#include <taskwire/detail/handlers/retry_plan.hpp>
 
 namespace taskwire::test {
 namespace {
@@ -102,7 +102,7 @@ TEST_CASE("a message that is given up goes where somebody can find it") {
         CHECK(last_action({.declared = dead_lettering}) == failure_action::reject);
         CHECK(last_action({.is_no_ack = true, .declared = dead_lettering}) ==
               failure_action::move_to_failed_queue);
-        CHECK(last_action({.is_server_named = true}) == failure_action::reject);
+        CHECK(last_action({.is_temporary_queue = true}) == failure_action::reject);
         CHECK(last_action({.is_stream = true}) == failure_action::skip);
     }
 }

@@ -7,7 +7,7 @@ add_compile_options(-UNDEBUG $<$<CONFIG:Debug>:-Og>)
 
 get_target_property(machines taskwire_proto SOURCES)
 list(TRANSFORM machines PREPEND ${PROJECT_SOURCE_DIR}/proto/)
-set(decisions failure.cpp detail/consuming/consumer_ending.cpp detail/consuming/declared_queue.cpp
+set(decisions failure.cpp detail/consuming/consumer_ending.cpp detail/broker/declared_queue.cpp
     detail/recovery/restoration.cpp detail/recovery/restoration_healing.cpp
     detail/recovery/restoration_members.cpp detail/recovery/restoration_topology.cpp)
 list(TRANSFORM decisions PREPEND ${PROJECT_SOURCE_DIR}/lib/taskwire/)

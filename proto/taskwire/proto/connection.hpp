@@ -120,6 +120,8 @@ class connection {
     /// counts as settled at once. Any other frame of the channel, and a close, ends the wait.
     [[nodiscard]] std::error_code ack_delayed(channel_id where, std::uint64_t delivery_tag,
                                               std::chrono::milliseconds delay, time_point now);
+    /// Ends the wait of the delayed acknowledgements that are due by then.
+    void release_acks_due_by(time_point deadline);
     /// The body is copied.
     [[nodiscard]] publish_result publish(channel_id where, const message_head& head,
                                          std::string_view body);
@@ -288,7 +290,6 @@ class connection {
     }
     void write_delayed_acks(channel& target);
     void drop_delayed_acks(channel& target);
-    void release_acks_due_by(time_point deadline);
 
     // connection_closing.cpp: our own closes
     void cancel_consumers(channel& where);

@@ -7,7 +7,7 @@ from harness import paths
 
 DETAIL = paths.SOURCE / "lib/taskwire/detail"
 # architecture.md gives the reason.
-EXCEPTIONS = {"session/channel_core.cpp includes consuming/", "session/channel_core.cpp includes publishing/"}
+EXCEPTIONS = {f"session/channel_core.cpp includes {folder}/" for folder in ("consuming", "publishing", "rpc")}
 
 
 class Layers(unittest.TestCase):

@@ -7,6 +7,7 @@
 #include <stdexcept>
 #include <thread>
 
+#include <taskwire/loop_client.hpp>
 #include <taskwire/testing.hpp>
 
 #include "../patience.hpp"
@@ -124,6 +125,25 @@ TEST_CASE_FIXTURE(blocking_worker, "threads share a consumer, and the first one'
     CHECK(broker.is_drained("jobs"));
 }
 
+TEST_CASE_FIXTURE(blocking_worker, "the prefetch follows the threads, or else they take turns") {
+    bool is_exclusive = false;
+    SUBCASE("it is raised") {}
+    SUBCASE("an exclusive consumer") {
+        is_exclusive = true;
+    }
+    consumer = client.open_consumer("jobs", {.exclusive = is_exclusive});
+    const auto meet = [&](const delivery&) {
+        if (++call_count == 2)
+            stop();
+        broker.wait_until([&] { return is_exclusive || call_count == 2; });
+    };
+    running = aside([&] { consumer.run(meet); });
+    consumer.run(meet);
+    await_return();
+    client.close();
+    CHECK(broker.is_drained("jobs"));
+}
+
 TEST_CASE_FIXTURE(blocking_worker, "a handler can settle its delivery, and drop every handle") {
     consumer = client.open_consumer("jobs");
     consumer.run([&](const delivery& job) {
@@ -166,6 +186,27 @@ TEST_CASE_FIXTURE(blocking_worker, "a thread that is cancelled in a handler retu
     std::thread{[&] { consumer.run(cancel_thread, {.on_throw = on_throw::reject}); }}.join();
     running = aside([&] { consumer.run([](const delivery&) {}); });
     broker.wait_until_drained("jobs");
+    CHECK(broker.stats("jobs").acknowledged == 2);
+}
+
+TEST_CASE_FIXTURE(blocking_worker, "so does the thread of a loop_client") {
+    loop_options settings;
+    SUBCASE("that passes exceptions on") {}
+    SUBCASE("that rejects after an exception") {
+        settings.on_throw = on_throw::reject;
+    }
+    loop_client loop{options(), settings};
+    loop.consume("jobs", {}, [&](const delivery& job) {
+        if (++call_count == 1) {
+            ::pthread_cancel(::pthread_self());
+            ::pthread_testcancel();
+        }
+        loop.ack(job);
+        if (call_count == 3)
+            loop.close();
+    });
+    std::thread{[&] { loop.run(); }}.join();
+    loop.run_for(patience);
     CHECK(broker.stats("jobs").acknowledged == 2);
 }
 #endif

@@ -27,8 +27,8 @@ void print(std::string_view name, const Value& value) {
 /// A new fact breaks this binding. Once it is printed, the test demands its probe.
 void print_facts(const detail::broker_facts& facts) {
     const auto& [default_limit, kept_count, requeue, limit, negative_limit, expiry, priority,
-                 timeout, dead_node, leak, classic_timeout, expires, locator, tuning, deaths, race,
-                 direct_replies, secret, dead_letters] = facts;
+                 timeout, dead_node, leak, classic_timeout, stall, expires, locator, tuning, deaths,
+                 race, direct_replies, secret, dead_letters] = facts;
     print("has_default_delivery_limit", default_limit);
     print("dead_letters_keep_count", kept_count);
     print("has_free_requeue", requeue);
@@ -40,6 +40,7 @@ void print_facts(const detail::broker_facts& facts) {
     print("keeps_dead_node_deliveries", dead_node);
     print("leaks_own_dead_letters", leak);
     print("classic_has_consumer_timeout", classic_timeout);
+    print("cancel_stalls_standby", stall);
     print("policy_overrides_expires", expires);
     print("classic_skips_locator_policy", locator);
     print("classic_skips_quorum_tuning_policy", tuning);

@@ -26,6 +26,7 @@ from harness.waiting import PATIENCE_S, until
 
 WITHOUT_PROBE = {
     "has_auto_delete_race": "it is a race, and can corrupt the broker",
+    "cancel_stalls_standby": "it can crash the queue for good",
     "drops_refused_dead_letters": "it is LavinMQ's",
 }
 ABSENCE_S = 1  # for an event that must not come; on a slow machine a probe can miss it, but cannot fail

@@ -52,8 +52,7 @@ TEST_SUITE("handler") {
         const gated handler{begun, gate};
         const auto from = with.consume(with.queue); // with a prefetch of 1
         auto running = from.run(handler, {.concurrency = 3}, use_future);
-        take(from.resume(use_future)); // the prefetch is raised by then
-        with.fill(5);
+        with.fill(6); // one comes before the prefetch is raised, and three after that
         for (const auto* body : {"0", "1", "2"})
             CHECK(begun.next() == body);
         CHECK(failure_of(from.run(handler, {}, use_future)).code() ==
@@ -65,7 +64,7 @@ TEST_SUITE("handler") {
         take(std::move(draining));
         take(std::move(running));
         const auto rest = with.consume(with.queue);
-        CHECK(take(rest.next(use_future)).body() == "3");
+        CHECK(take(rest.next(use_future)).body() == "4");
     }
 
     TEST_CASE("a drain that takes too long cancels handlers, and their deliveries come again") {

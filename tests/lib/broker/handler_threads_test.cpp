@@ -94,7 +94,6 @@ TEST_SUITE("handler") {
         };
         const auto subscriber = source.consume(source.queue, {.ack_delay = 1h});
         subscriber.run(asio::bind_executor(threads, handler), {.concurrency = 4}, use_future);
-        take(subscriber.resume(use_future)); // completes when the new prefetch applies
         source.fill(count);
         finished.next();
         for (int slow = 0; slow < 3; ++slow)

@@ -1,3 +1,4 @@
+#include <atomic>
 #include <stdexcept>
 #include <thread>
 
@@ -68,6 +69,30 @@ TEST_SUITE("contract") {
         }
     }
 
+    TEST_CASE_TEMPLATE("a raise that began with a single message keeps the order of a later burst",
+                       Service, asio_service, blocking_service) {
+        watched_queue rows;
+        journal calls;
+        Service program{rows.program_options(), {}};
+        program.start_batches(rows.queue, {}, {.size_max = 20, .wait_max = 20ms},
+                              [&](std::span<const delivery> batch) {
+                                  for (const auto& row : batch)
+                                      calls.add(row.body());
+                              });
+        texts bodies{"0"};
+        rows.fill(rows.queue, bodies);
+        calls.await(1);
+        const spec::queue::declare check{.queue = rows.queue, .passive = true};
+        const auto deadline = std::chrono::steady_clock::now() + patience;
+        while (rows.client.request(check)->consumer_count != 1)
+            REQUIRE(std::chrono::steady_clock::now() < deadline);
+        while (bodies.size() < 40)
+            bodies.push_back(std::to_string(bodies.size()));
+        rows.fill(rows.queue, {bodies.begin() + 1, bodies.end()});
+        CHECK(calls.await(bodies.size()) == bodies);
+        program.stop();
+    }
+
     TEST_CASE_TEMPLATE("a partial batch is handed over after wait_max", Service, asio_service,
                        blocking_service) {
         watched_queue rows;
@@ -117,8 +142,9 @@ TEST_SUITE("contract") {
         CHECK(rows.drain(rows.queue).empty());
     }
 
-    TEST_CASE_TEMPLATE("after three failures, the messages of a batch have their own attempts",
-                       Service, asio_service, blocking_service) {
+    TEST_CASE_TEMPLATE(
+        "after three failures a batch is halved, until a message has its own attempts", Service,
+        asio_service, blocking_service) {
         watched_queue rows;
         rows.fill(rows.queue, {"0", "bad", "2", "3", "4", "5"});
         journal calls;
@@ -126,8 +152,8 @@ TEST_SUITE("contract") {
             Service program{rows.program_options(), {.requeue_pause = 1ms, .attempts_max = 2}};
             program.start_batches(rows.queue, {.prefetch_count = 6},
                                   {.size_max = 3, .wait_max = endless}, refusing_bad_rows(calls));
-            CHECK(calls.await(8) ==
-                  texts{"0 bad 2", "0 bad 2", "0 bad 2", "0", "bad", "bad", "2", "3 4 5"});
+            CHECK(calls.await(9) ==
+                  texts{"0 bad 2", "0 bad 2", "0 bad 2", "0 bad", "0", "bad", "bad", "2", "3 4 5"});
             program.stop();
         }
         CHECK(rows.take_all(rows.failed, 1) == texts{"bad"});
@@ -145,7 +171,7 @@ TEST_SUITE("contract") {
                 program.start_batches(rows.queue, {.prefetch_count = 3, .no_ack = no_ack},
                                       {.size_max = 3, .wait_max = endless},
                                       refusing_bad_rows<permanent_error>(calls));
-                CHECK(calls.await(4) == texts{"0 bad 2", "0", "bad", "2"});
+                CHECK(calls.await(5) == texts{"0 bad 2", "0 bad", "0", "bad", "2"});
                 program.stop();
             }
             CHECK(rows.take_all(rows.failed, 1) == texts{"bad"});
@@ -164,6 +190,100 @@ TEST_SUITE("contract") {
                               {.size_max = 3, .wait_max = endless}, refusing_bad_rows(calls));
         CHECK(calls.await(4) == texts{"0 bad", "0", "bad", "2 3 4"});
         program.stop();
+    }
+
+    TEST_CASE_TEMPLATE("the good half of a batch is not split further", Service, asio_service,
+                       blocking_service) {
+        watched_queue rows;
+        rows.fill(rows.queue, {"0", "1", "2", "3", "bad", "5", "6", "7"});
+        journal calls;
+        Service program{rows.program_options(), {.requeue_pause = 1h}};
+        program.start_batches(rows.queue, {}, {.size_max = 8, .wait_max = endless},
+                              refusing_bad_rows<permanent_error>(calls));
+        CHECK(calls.await(7) ==
+              texts{"0 1 2 3 bad 5 6 7", "0 1 2 3", "bad 5 6 7", "bad 5", "bad", "5", "6 7"});
+        program.stop();
+    }
+
+    TEST_CASE_TEMPLATE("a message that was redelivered twice runs alone, at the old prefetch",
+                       Service, asio_service, blocking_service) {
+        watched_queue rows;
+        rows.fill_with_requeued(rows.queue, {"0", "1"}, 2);
+        rows.await_count(rows.queue, 2);
+        rows.fill(rows.queue, {"2", "3", "4"});
+        journal calls;
+        Service program{rows.program_options(), {}};
+        program.start_batches(rows.queue, {.ack_delay = 1h}, {.size_max = 3, .wait_max = endless},
+                              [&, record = recording(calls)](std::span<const delivery> batch) {
+                                  if (batch.front().body() == "1")
+                                      CHECK(rows.count_of(rows.queue) == 3);
+                                  record(batch);
+                              });
+        CHECK(calls.await(3) == texts{"0", "1", "2 3 4"});
+        program.stop();
+    }
+
+    TEST_CASE_TEMPLATE("what a handler has not settled itself follows its result", Service,
+                       asio_service, blocking_service) {
+        watched_queue rows;
+        rows.fill(rows.queue, {"0", "bad", "2"});
+        journal calls;
+        Service program{rows.program_options(), {.requeue_pause = 1ms}};
+        program.start_batches(rows.queue, {}, {.size_max = 3, .wait_max = endless},
+                              [&, record = recording(calls)](std::span<const delivery> batch) {
+                                  record(batch);
+                                  if (batch.size() != 3)
+                                      return;
+                                  program.reject(batch[1]);
+                                  throw std::runtime_error{"the database is down"};
+                              });
+        CHECK(calls.await(2) == texts{"0 bad 2", "0 2"});
+        program.stop();
+        CHECK(rows.drain(rows.queue).empty());
+    }
+
+    TEST_CASE_TEMPLATE("bytes_max limits a batch and the raised prefetch", Service, asio_service,
+                       blocking_service) {
+        watched_queue rows;
+        rows.fill(rows.queue, texts(20, std::string(1'000, 'x')));
+        journal sizes;
+        Service program{rows.program_options(), {}};
+        program.start_batches(rows.queue, {}, {.wait_max = endless, .bytes_max = 4'500},
+                              [&](std::span<const delivery> batch) {
+                                  if (sizes.await(0).empty())
+                                      rows.await_count(rows.queue, 20 - 1 - 4);
+                                  sizes.add(std::to_string(batch.size()));
+                              });
+        sizes.await(4);
+        program.stop();
+        CHECK(sizes.await(5) == texts(5, "4"));
+    }
+
+    TEST_CASE_TEMPLATE("raising the prefetch never lets a standby work beside the active consumer",
+                       Service, asio_service, blocking_service) {
+        for (const std::string queue_type : {"classic", "quorum"}) {
+            watched_queue rows{{{"x-queue-type", queue_type}, {"x-single-active-consumer", true}}};
+            journal calls;
+            std::atomic<int> running_count = 0;
+            const auto handler = [&](std::span<const delivery> batch) {
+                CHECK(++running_count == 1);
+                rows.count_of(rows.queue); // a round trip, in which a standby could begin
+                for (const auto& row : batch)
+                    calls.add(row.body());
+                --running_count;
+            };
+            texts bodies;
+            while (bodies.size() < 30)
+                bodies.push_back(std::to_string(bodies.size()));
+            Service active{rows.program_options(), {}};
+            Service standby{rows.program_options(), {}};
+            for (auto* program : {&active, &standby})
+                program->start_batches(rows.queue, {}, {.size_max = 10, .wait_max = 5ms}, handler);
+            rows.fill(rows.queue, bodies);
+            CHECK(calls.await(bodies.size()) == bodies);
+            standby.stop();
+            active.stop();
+        }
     }
 
     TEST_CASE_TEMPLATE("at a stop, a failing batch goes back to its queue", Service, asio_service,
@@ -295,6 +415,32 @@ TEST_SUITE("contract") {
             },
             {.size_max = 3, .wait_max = endless});
         CHECK(calls.await(1) == texts{"1 2"});
+    }
+
+    TEST_CASE("a close between two batches costs the second one no attempt <asio>") {
+        watched_queue rows;
+        if (!rows.broker.is_at_least_4_3())
+            return;
+        rows.fill(rows.queue, {"0", "1", "2", "3"});
+        client_thread thread;
+        const auto owner =
+            take(client::open(thread.executor(), rows.program_options(), use_future));
+        const auto source = take(owner.open_consumer(
+            rows.queue, {.prefetch_count = 4, .on_close = on_close::keep_attempts}, use_future));
+        const auto deadline = std::chrono::steady_clock::now() + patience;
+        while (take(owner.read_counters(use_future)).delivered < 4)
+            REQUIRE(std::chrono::steady_clock::now() < deadline);
+        std::size_t seen_count = 0;
+        const auto handler = [&](std::span<const delivery> batch) -> asio::awaitable<void> {
+            seen_count += batch.size();
+            co_await asio::post(source.get_executor(), asio::use_awaitable);
+            asio::post(source.get_executor(), [source] { source.close([](std::error_code) {}); });
+        };
+        take(source.run_batches(handler, {.size_max = 2}, {}, use_future));
+        take(owner.close(use_future));
+        rows.await_count(rows.queue, 2);
+        const auto rest = rows.client.request(spec::basic::get{rows.queue});
+        CHECK((seen_count == 4 || rest.message.delivery_count() == 0));
     }
 
     TEST_CASE("a stop after a failed batch keeps the order of those behind it <blocking>") {

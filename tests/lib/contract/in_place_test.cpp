@@ -101,6 +101,44 @@ TEST_SUITE("contract") {
             }
     }
 
+    TEST_CASE_TEMPLATE("the stored text of an exception has no password", Service, asio_service,
+                       blocking_service, loop_service) {
+        watched_queue jobs;
+        jobs.fill(jobs.queue, {"job"});
+        Service program{jobs.program_options(), {}};
+        program.start(jobs.queue, {}, [](const delivery&) {
+            throw permanent_error{
+                "cannot reach postgres://app:secret@db/orders?password=secret&ssl"};
+        });
+        jobs.await_count(jobs.failed, 1);
+        program.stop();
+        const auto copy = jobs.client.request(spec::basic::get{jobs.failed});
+        CHECK(copy.message.headers().get<std::string_view>("task-error") ==
+              "exception: cannot reach postgres://app:***@db/orders?password=***&ssl");
+    }
+
+    TEST_CASE_TEMPLATE("a named queue that is temporary gets no failed queue", Service,
+                       asio_service, blocking_service, loop_service) {
+        for (const bool is_exclusive : {true, false}) {
+            watched_queue jobs;
+            const auto queue = jobs.queue + ".temporary";
+            jobs.failed = queue + ".failed";
+            journal calls;
+            Service program{jobs.program_options(), {.attempts_max = 1}};
+            program.declare(
+                {.queue = queue, .exclusive = is_exclusive, .auto_delete = !is_exclusive});
+            program.start(queue, {}, failing(calls));
+            const auto sender = jobs.client.open_publisher();
+            const auto deadline = std::chrono::steady_clock::now() + patience;
+            while (!sender.publish({.routing_key = queue}, {}, "bad").confirmed()) // until declared
+                REQUIRE(std::chrono::steady_clock::now() < deadline);
+            jobs.fill(queue, {"good"});
+            CHECK(calls.await(2) == texts{"bad", "good"});
+            program.stop();
+            CHECK_FALSE(jobs.has_failed_queue());
+        }
+    }
+
     TEST_CASE_TEMPLATE("a permanent error and a declared limit end the retries too", Service,
                        asio_service, blocking_service, loop_service) {
         for (const bool is_permanent : {true, false})

@@ -34,6 +34,7 @@ class asio_service {
     std::uint64_t received_count() { return take(client_.read_counters(use_future)).delivered; }
     /// Throws what has ended the run.
     void await_end() { take(std::move(run_)); }
+    void reject(delivery_id message) { consumer_.reject(message, /*requeue=*/false, ignore); }
     void ack_up_to(delivery_id last) { consumer_.ack_up_to(last, ignore); }
     void nack_up_to(delivery_id last, bool requeue) { consumer_.nack_up_to(last, requeue, ignore); }
     void stop() {
@@ -73,6 +74,7 @@ class blocking_service {
     std::uint64_t received_count() { return client_.read_counters().delivered; }
     /// Throws what has ended the run.
     void await_end() { take(std::move(run_)); }
+    void reject(delivery_id message) { consumer_.reject(message, /*requeue=*/false); }
     void ack_up_to(delivery_id last) { consumer_.ack_up_to(last); }
     void nack_up_to(delivery_id last, bool requeue) { consumer_.nack_up_to(last, requeue); }
     void stop() {

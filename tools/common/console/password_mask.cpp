@@ -6,6 +6,8 @@
 #include <mutex>
 #include <set>
 
+#include <taskwire/detail/task_format/url_passwords.hpp>
+
 namespace taskwire::tools {
 
 namespace {
@@ -59,20 +61,6 @@ std::size_t shown_password_size(std::string_view text, std::string_view password
     return is_another_word ? 0 : size;
 }
 
-/// A command can print a URL that only it knows, such as that of its database.
-void mask_well_formed_urls(std::string& text) {
-    for (std::size_t start = text.find(scheme_end); start != std::string::npos;
-         start = text.find(scheme_end, start)) {
-        start += scheme_end.size();
-        std::string_view authority = std::string_view(text).substr(start);
-        authority = authority.substr(0, authority.find_first_of("/?# \t\r\n\"<>"));
-        const std::size_t colon = authority.find(':');
-        const std::size_t login_size = authority.rfind('@');
-        if (login_size != std::string_view::npos && colon < login_size)
-            text.replace(start + colon + 1, login_size - colon - 1, "***");
-    }
-}
-
 } // namespace
 
 void remember_passwords(std::string_view text) {
@@ -103,8 +91,7 @@ std::string mask_passwords(std::string_view message) {
                 text.replace(position, size, "***");
         }
     }
-    mask_well_formed_urls(text);
-    return text;
+    return detail::mask_url_passwords(std::move(text));
 }
 
 } // namespace taskwire::tools

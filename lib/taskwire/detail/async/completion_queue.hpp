@@ -1,7 +1,9 @@
 #pragma once
 
 #include <array>
+#include <atomic>
 #include <chrono>
+#include <cstdint>
 #include <memory>
 #include <utility>
 
@@ -62,6 +64,9 @@ class completion_queue : public std::enable_shared_from_this<completion_queue> {
     /// Null unless a `shared_loop` runs the strand.
     errands* get_errands() const { return errands_; }
     void leave_errands_in(errands& place) { errands_ = &place; }
+
+    /// Any thread counts here each operation that it has passed to the strand.
+    std::atomic<std::uint64_t> dispatch_count = 0;
 
     /// Queues a function, to be called soon.
     template <class Function>

@@ -202,8 +202,7 @@ void start_here(Handler handler, const std::shared_ptr<Core>& core, Start&& star
 }
 
 /// Calls `start(core, operation, done)` on the strand, at once if we are on it. `done` is then a
-/// Wrap<poster>, which is faster; else an `Erased`, which saves a copy of the code. A `start` with
-/// a member `on_dispatch` learns in the caller's thread that it has to wait for the strand.
+/// Wrap<poster>, which is faster; else an `Erased`, which saves a copy of the code.
 template <class Erased, template <class> class Wrap, class Handler, class Core, class Start>
 void launch(Handler handler, const std::shared_ptr<Core>& core, Start&& start) {
     auto& queue = core->queue();
@@ -216,11 +215,10 @@ void launch(Handler handler, const std::shared_ptr<Core>& core, Start&& start) {
         done.emplace(Wrap<home_poster<Handler>>{{std::move(handler), queue}});
     else
         done.emplace(Wrap<away_poster<Handler>>{{std::move(handler), queue}});
-    if constexpr (requires { start.on_dispatch(*core); })
-        start.on_dispatch(*core);
     dispatch_to(queue.get_strand(),
                 [core, operation, run = std::decay_t<Start>{std::forward<Start>(start)},
                  done = std::move(done)]() mutable { run(*core, operation, std::move(done)); });
+    ++queue.dispatch_count;
 }
 
 template <class Error>

@@ -3,8 +3,8 @@
 #include <atomic>
 
 #include <taskwire/detail/blocking/blocking_member.hpp>
-#include <taskwire/detail/consuming/failed_deliveries.hpp>
-#include <taskwire/detail/consuming/rpc_core.hpp>
+#include <taskwire/detail/handlers/handler_driver.hpp>
+#include <taskwire/detail/rpc/rpc_core.hpp>
 
 /// The states of the handles that a blocking client opens.
 namespace taskwire::blocking {
@@ -17,7 +17,7 @@ struct consumer::state : detail::blocking_member<detail::consumer_core> {
     using blocking_member::blocking_member;
     ~state() {
         const detail::shared_loop::visit locked{context->loop};
-        failed = nullptr;
+        handlers = nullptr;
     }
 
     /// Counts a settlement. Its write may be delayed only while further deliveries are buffered.
@@ -45,9 +45,8 @@ struct consumer::state : detail::blocking_member<detail::consumer_core> {
                                   timeout within);
 
     bool is_cancelled = false;
-    std::atomic<bool> is_closed = false;               ///< `close` was called
-    std::shared_ptr<detail::failed_deliveries> failed; ///< since the first `run`
-    std::uint16_t runner_count = 0;                    ///< threads in `run`
+    std::atomic<bool> is_closed = false;              ///< `close` was called
+    std::shared_ptr<detail::handler_driver> handlers; ///< since the first `run`
     blocking::client owner;
     std::vector<publisher> idle_publishers; ///< for replies; guarded by the loop's lock
 };

@@ -57,6 +57,7 @@ broker_facts facts_for(broker_version version) {
     facts.keeps_dead_node_deliveries = since({4, 3});
     facts.leaks_own_dead_letters = !since({3, 11, 20}) || (since({3, 12}) && !since({3, 12, 2}));
     facts.classic_has_consumer_timeout = !since({4, 3}) || since({4, 4});
+    facts.cancel_stalls_standby = !since({4, 0});
     facts.policy_overrides_expires = !since({4, 0});
     facts.classic_skips_locator_policy = !since({4, 0});
     facts.classic_skips_quorum_tuning_policy = since({3, 12, 7});

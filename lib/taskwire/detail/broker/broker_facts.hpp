@@ -47,6 +47,9 @@ struct broker_facts {
     /// The acknowledgement timeout applies to classic queues. Only 4.3 lacks it; later versions are
     /// assumed to have it again. Source: rabbitmq-server, pull request 17037.
     bool classic_has_consumer_timeout = true;
+    /// After the cancel of a single active consumer, the standby does not get the backlog.
+    /// Source: 3.10, rabbit_amqqueue_process.erl, basic_cancel.
+    bool cancel_stalls_standby = false;
 
     // --- policies
 

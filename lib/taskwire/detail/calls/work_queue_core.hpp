@@ -9,8 +9,8 @@
 
 #include <taskwire/detail/calls/reply_queues.hpp>
 #include <taskwire/detail/calls/work_queue_topology.hpp>
-#include <taskwire/detail/consuming/call_table.hpp>
 #include <taskwire/detail/recovery/client_core.hpp>
+#include <taskwire/detail/rpc/call_table.hpp>
 
 namespace taskwire::detail {
 

@@ -2,9 +2,9 @@
 #include <taskwire/detail/consuming/consumer_core.hpp>
 
 #include <algorithm>
+#include <ranges>
 
-#include <taskwire/detail/consuming/delivery_saver.hpp>
-#include <taskwire/detail/consuming/handler_pool.hpp>
+#include <taskwire/detail/saving/delivery_saver.hpp>
 #include <taskwire/detail/session/channel_core.hpp>
 #include <taskwire/detail/session/session.hpp>
 
@@ -23,7 +23,7 @@ constexpr std::size_t delivery_overhead = 256;
 void consumer_core::pace() {
     const bool is_full = ready_.size() > 1 && (ready_.size() > what_.options.delivery_count_max ||
                                                ready_bytes_ > what_.options.delivery_bytes_max);
-    if (!is_full || has_room_for_batch())
+    if (!is_full || ready_.size() < reserved_count_)
         return let_input_go();
     if (!std::exchange(holds_input_up_, true))
         channel_->owner().hold_input_up(true);
@@ -62,14 +62,9 @@ void consumer_core::overflow(bool is_too_many, std::size_t delivery_size) {
     stop(0, [](const failure&) {});
 }
 
-void consumer_core::recall_lent_deliveries() const {
-    if (const auto pool = pool_.lock())
-        pool->recall();
-}
-
 /// Drops the waiting deliveries that the broker has taken back.
 void consumer_core::drop_stale_deliveries() {
-    recall_lent_deliveries();
+    notify(consumer_event::recalled);
     if (saver_)
         saver_->on_interrupted();
     for (auto left = ready_.size(); left > 0; --left) {
@@ -82,23 +77,26 @@ void consumer_core::drop_stale_deliveries() {
     if (holds_input_up_)
         pace();
     serve_waiters();
-    notify_pool();
-}
-
-bool consumer_core::has_room_for_batch() const {
-    return batches_ && ready_.size() < batches_->capacity();
+    notify(consumer_event::interrupted);
 }
 
 /// The first count is an upper bound of the second, and much cheaper.
 bool consumer_core::is_prefetch_used_up() const {
     const auto& machine = channel_->owner().machine();
+    if (keeps_replaced_ && is_new_standby_)
+        return unsettled_count() >= replaced_prefetch_;
     return prefetch_sent_ != 0 && machine.unacknowledged_count(channel_->id()) >= prefetch_sent_ &&
            machine.used_prefetch(channel_->id()) >= prefetch_sent_;
 }
 
-void consumer_core::take_back(std::vector<delivery> messages) {
-    for (const auto& message : messages)
+void consumer_core::take_back(std::vector<delivery> messages, bool were_seen) {
+    if (messages.empty())
+        return;
+    for (const auto& message : std::views::reverse(messages)) {
         ready_bytes_ += message.size();
+        if (!were_seen && message.id() == delivery_id{channel_->id(), tags_.seen})
+            --tags_.seen;
+    }
     const delivery_id last = messages.back();
     while (!ready_.empty() && delivery_order{}(ready_.front(), last))
         messages.push_back(ready_.pop_front());

@@ -2,8 +2,7 @@
 // that it has sent are the machine's concern: see proto/connection_closing.cpp.
 #include <taskwire/detail/consuming/consumer_core.hpp>
 
-#include <taskwire/detail/consuming/delivery_saver.hpp>
-#include <taskwire/detail/consuming/handler_pool.hpp>
+#include <taskwire/detail/saving/delivery_saver.hpp>
 #include <taskwire/detail/session/channel_core.hpp>
 #include <taskwire/detail/session/session.hpp>
 
@@ -11,7 +10,8 @@ namespace taskwire::detail {
 
 /// A caller that stops waiting for the copies still gets the channel closed.
 void consumer_core::close(operation_id operation, close_callback done) {
-    end_lookahead();
+    request_end();
+    notify(consumer_event::close_requested);
     if (!saver_)
         return close_channel(operation, std::move(done));
     leave_keeper();
@@ -30,8 +30,7 @@ void consumer_core::close_channel(operation_id operation, close_callback done) {
         end({errc::channel_closed});
         return done({});
     }
-    if (const auto pool = pool_.lock())
-        pool->on_closing();
+    notify(consumer_event::closing);
     leave_keeper(); // not to be started again
     let_input_go(); // what still comes is dropped
     // It ends with its channel, even if it has not begun there.
@@ -40,23 +39,9 @@ void consumer_core::close_channel(operation_id operation, close_callback done) {
     drop_stale_deliveries();
 }
 
-void consumer_core::end_lookahead() {
-    request_end();
-    if (const auto pool = pool_.lock())
-        pool->settle_lookahead();
-}
-
 void consumer_core::limit_commit_wait(time_point deadline) const {
     if (channel_)
         channel_->owner().limit_commit_wait(channel_->id(), deadline);
-}
-
-void consumer_core::drain(const drain_request& request, operation_id operation,
-                          close_callback done) {
-    if (const auto pool = pool_.lock())
-        pool->drain(request, operation, std::move(done));
-    else
-        close(operation, std::move(done));
 }
 
 void consumer_core::leave_keeper() {
@@ -114,18 +99,25 @@ void consumer_core::stop_for_drain(close_callback done) {
     done({});
 }
 
-/// A delivery that may be from a stream is left unsettled until the channel closes.
 void consumer_core::give_back(const delivery& message) {
-    if (options().no_ack || may_be_from_stream(message.redelivered()) || is_stale(message))
-        return;
-    if (!leaves_requeues_to_close())
-        settle(message.channel(), spec::basic::nack{message.delivery_tag(), false, true});
-    if (has_counted_attempts(message) && (leaves_requeues_to_close() || !has_free_requeue()))
+    const bool is_charged = has_counted_attempts(message) && !is_stale(message) &&
+                            !options().no_ack &&
+                            (leaves_requeues_to_close() || !has_free_requeue());
+    return_unfinished(message, message.redelivered());
+    if (is_charged)
         warn_of_spent_attempt();
 }
 
+/// A delivery that may be from a stream is left unsettled until the channel closes.
+void consumer_core::return_unfinished(delivery_id message, bool is_redelivered) {
+    if (!options().no_ack && !may_be_from_stream(is_redelivered) && !is_stale(message) &&
+        !leaves_requeues_to_close())
+        settle(message.channel, spec::basic::nack{message.delivery_tag, false, true});
+}
+
 void consumer_core::on_channel_closing() {
-    end_lookahead();
+    request_end();
+    notify(consumer_event::close_requested);
     if (const auto unseen = ending().unseen; unseen != unseen_deliveries::leave)
         channel_->owner().requeue_unseen(channel_->id(), tags_.seen,
                                          unseen == unseen_deliveries::cancel_and_requeue);

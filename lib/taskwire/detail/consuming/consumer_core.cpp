@@ -1,10 +1,7 @@
 #include <taskwire/detail/consuming/consumer_core.hpp>
 
 #include <taskwire/detail/consuming/consumer_opening.hpp>
-#include <taskwire/detail/consuming/delivery_saver.hpp>
-#include <taskwire/detail/consuming/failed_deliveries.hpp>
-#include <taskwire/detail/consuming/handler_pool.hpp>
-#include <taskwire/detail/consuming/rpc_core.hpp>
+#include <taskwire/detail/saving/delivery_saver.hpp>
 #include <taskwire/detail/session/channel_core.hpp>
 #include <taskwire/detail/session/session.hpp>
 #include <taskwire/proto/saturating.hpp>
@@ -81,13 +78,7 @@ void consumer_core::serve_waiters() {
         waiters_.complete_first({}, take());
     if (ended_ && ready_.empty())
         waiters_.complete_all(ended_);
-    if (batches_)
-        batches_->serve_waiters();
-}
-
-void consumer_core::collect_batches(const batch_options& options) {
-    if (!batches_)
-        batches_ = std::make_unique<batch_collector>(*this, options);
+    notify(consumer_event::changed);
 }
 
 bool consumer_core::has_received(delivery_id message) const {
@@ -122,8 +113,8 @@ template <class Method>
         if (method.multiple && has_received({where, method.delivery_tag})) {
             const delivery_id first{where, tags_.range_end + 1};
             tags_.range_end = std::max(tags_.range_end, method.delivery_tag);
-            const auto failed = failed_.lock();
-            if ((failed && failed->withholds_any()) || (saver_ && !saver_->is_empty()))
+            if ((listener_.withholds_any && listener_.withholds_any()) ||
+                (saver_ && !saver_->is_empty()))
                 return settle_singly(first, method);
         }
     }
@@ -167,9 +158,32 @@ settle_result consumer_core::settle_singly(delivery_id first, Method method) {
     return result;
 }
 
+void consumer_core::acknowledge(delivery_span batch, bool is_urgent) {
+    if (options().no_ack)
+        return;
+    if (keeps_replaced_) [[unlikely]]
+        hand_over_if_finished(batch);
+    bool is_late = false;
+    const auto acknowledge_all = [&] {
+        for (const auto& message : batch)
+            is_late |= settle(message.channel(), spec::basic::ack{message.delivery_tag()}) ==
+                       settle_result::stale;
+    };
+    if (batch.size() > 1)
+        channel_->owner().group_commands(acknowledge_all);
+    else
+        acknowledge_all();
+    if (is_urgent)
+        channel_->owner().write_acknowledgements();
+    if (is_late)
+        log(*queue_, log_level::warning,
+            "a handler finished too late, so its message will be redelivered",
+            "queue " + queue_name());
+}
+
 bool consumer_core::is_withheld(delivery_id message) const {
-    const auto failed = failed_.lock();
-    return (failed && failed->withholds(message)) || (saver_ && saver_->withholds(message));
+    return (listener_.withholds && listener_.withholds(message)) ||
+           (saver_ && saver_->withholds(message));
 }
 
 void consumer_core::request(proto::encoded_method method, operation_id operation,
@@ -182,9 +196,7 @@ void consumer_core::request(proto::encoded_method method, operation_id operation
 }
 
 void consumer_core::cancel(operation_id operation) {
-    if (const auto pool = pool_.lock(); pool && pool->cancel(operation))
-        return;
-    if ((saver_ && saver_->cancel(operation)) || (batches_ && batches_->cancel(operation)))
+    if ((listener_.cancel && listener_.cancel(operation)) || (saver_ && saver_->cancel(operation)))
         return;
     if (!waiters_.cancel(operation) && !aim_waiters_.cancel(operation) &&
         !stop_waiters_.cancel(operation) && channel_)
@@ -196,10 +208,7 @@ void consumer_core::abandon() {
     waiters_.abandon();
     aim_waiters_.abandon();
     stop_waiters_.abandon();
-    if (batches_)
-        batches_->abandon();
-    if (const auto calls = std::exchange(calls_, nullptr))
-        calls->abandon();
+    notify(consumer_event::abandoned);
 }
 
 void consumer_core::on_delivery(const proto::event::delivery& arrived) {
@@ -210,11 +219,13 @@ void consumer_core::on_delivery(const proto::event::delivery& arrived) {
             pause_when_full();
     }
     delivery message{arrived.channel, arrived.method, *arrived.message, queue_->records().bodies};
-    message.received_at_ = channel_->owner().last_traffic_at();
+    set_arrival(message, channel_->owner().last_traffic_at());
     if (position_.is_possible())
         position_.delivered(message.delivery_tag(), message.stream_offset());
     tags_.received = message.delivery_tag();
-    if (message.redelivered() || saver_) [[unlikely]] {
+    if (message.redelivered() || saver_ || keeps_replaced_) [[unlikely]] {
+        if (message.consumer_tag() == consumer_tag_)
+            stop_keeping_replaced();
         note_redelivery(message);
         if (is_intercepted(message))
             return;
@@ -227,13 +238,12 @@ void consumer_core::on_delivery(const proto::event::delivery& arrived) {
     }
     if (ended_)
         return; // the channel is closing
-    if (calls_)
-        return calls_->on_reply(std::move(message));
     const bool is_paced = what_.options.on_overflow == on_overflow::stop_reading;
     const bool is_too_many = ready_.size() >= what_.options.delivery_count_max;
     const bool is_too_large =
         !ready_.empty() && ready_bytes_ + message.size() > what_.options.delivery_bytes_max;
-    if (!is_paced && (is_too_many || is_too_large) && !has_room_for_batch()) [[unlikely]] {
+    if (!is_paced && (is_too_many || is_too_large) && ready_.size() >= reserved_count_)
+        [[unlikely]] {
         overflow(is_too_many, message.size());
         if (ended_)
             return;
@@ -242,15 +252,7 @@ void consumer_core::on_delivery(const proto::event::delivery& arrived) {
     ready_.extend() = std::move(message);
     if (is_paced)
         pace();
-    if (batches_)
-        batches_->serve_waiters();
-}
-
-void consumer_core::notify_pool() const {
-    if (const auto pool = pool_.lock())
-        pool->on_consumer_interrupted();
-    if (const auto failed = failed_.lock())
-        failed->on_consumer_interrupted();
+    notify(consumer_event::changed);
 }
 
 void consumer_core::end(failure why) {
@@ -266,9 +268,8 @@ void consumer_core::end(failure why) {
     serve_waiters();
     aim_waiters_.complete_all(ended_);
     why_ended_.set(ended_);
-    if (const auto calls = std::exchange(calls_, nullptr))
-        calls->end(ended_);
-    notify_pool();
+    is_raising_prefetch_ = false;
+    notify(consumer_event::interrupted);
 }
 
 asio::awaitable<delivery> wait_next(std::shared_ptr<consumer_core> core) {
@@ -280,11 +281,12 @@ asio::awaitable<delivery> wait_next(std::shared_ptr<consumer_core> core) {
                                              auto done) { self.next(operation, std::move(done)); });
 }
 
-asio::awaitable<std::vector<delivery>> wait_batch(const std::shared_ptr<consumer_core>& core) {
-    return initiate<std::vector<delivery>>(
-        core, asio::use_awaitable, [](consumer_core& self, operation_id operation, auto done) {
-            self.batches().next(operation, std::move(done));
-        });
+void drain_request::operator()(consumer_core& self, operation_id operation,
+                               close_callback done) const {
+    if (const auto& drain = self.listener().drain)
+        drain(*this, operation, std::move(done));
+    else
+        self.close(operation, std::move(done));
 }
 
 template <class Method>
@@ -292,8 +294,10 @@ asio::awaitable<settle_result> settle(std::shared_ptr<consumer_core> core, proto
                                       Method method) {
     if (core->queue().on_strand())
         co_return core->settle(where, method);
-    co_return co_await initiate_value<settle_result>(core, asio::use_awaitable,
-                                                     settle_request{where, method});
+    co_return co_await initiate_value<settle_result>(
+        core, asio::use_awaitable, [where, method](consumer_core& self, operation_id, auto done) {
+            done(self.settle(where, method));
+        });
 }
 
 template settle_result consumer_core::settle(proto::channel_id, const spec::basic::ack&);

@@ -5,9 +5,9 @@
 #include <forward_list>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
-#include <thread>
 #include <vector>
 
 #include <asio/steady_timer.hpp>
@@ -16,11 +16,9 @@
 #include <taskwire/detail/async/completions.hpp>
 #include <taskwire/detail/async/handle.hpp>
 #include <taskwire/detail/async/waiters.hpp>
-#include <taskwire/detail/consuming/any_handler.hpp>
-#include <taskwire/detail/consuming/batch_collector.hpp>
 #include <taskwire/detail/consuming/consumer_ending.hpp>
+#include <taskwire/detail/consuming/consumer_listener.hpp>
 #include <taskwire/detail/consuming/consumer_need.hpp>
-#include <taskwire/detail/consuming/retry_plan.hpp>
 #include <taskwire/detail/session/connection_core.hpp>
 #include <taskwire/message.hpp>
 #include <taskwire/proto/stream_position.hpp>
@@ -30,9 +28,6 @@
 namespace taskwire::detail {
 
 class delivery_saver;
-class failed_deliveries;
-class handler_pool;
-struct drain_request;
 
 /// The queue and the options of a consumer, with their bytes.
 struct consumer_request {
@@ -80,22 +75,13 @@ class consumer_core : public std::enable_shared_from_this<consumer_core> {
     /// The present or last one.
     const std::shared_ptr<channel_core>& channel() const { return channel_; }
 
-    /// All deliveries go to these calls, which also learn of each new channel and of the end.
-    void take_replies_for(std::shared_ptr<rpc_core> calls) { calls_ = std::move(calls); }
-    void run_by(std::weak_ptr<handler_pool> pool) { pool_ = std::move(pool); }
-    /// For the blocking `run`, which has no pool.
-    void set_run_by_threads(bool is_run) { is_run_by_threads_ = is_run; }
-    bool is_run() const { return !pool_.expired() || is_run_by_threads_; }
+    consumer_listener& listener() { return listener_; }
+    /// The program is in `run`, which settles every delivery that it takes.
+    void set_run(bool is_run) { is_run_ = is_run; }
+    bool is_run() const { return is_run_; }
     /// A drain or a close is on its way to the strand. Any thread may call these two.
     void request_end() { is_end_requested_ = true; }
     const std::atomic<bool>& is_end_requested() const { return is_end_requested_; }
-    /// Does a settlement that the program has started wait for the strand? It may be a handler's
-    /// own, which `run` must not overtake. Any thread may start one.
-    bool has_queued_settlement() const { return queued_settlement_count_ != 0; }
-    /// They learn of interruptions, and a settlement with `multiple` leaves them out.
-    void set_failed_deliveries(std::weak_ptr<failed_deliveries> failed) {
-        failed_ = std::move(failed);
-    }
 
     /// Starts, or starts again, on an open channel: qos, then consume.
     void start(std::shared_ptr<channel_core> channel, operation_id operation, close_callback done);
@@ -136,17 +122,19 @@ class consumer_core : public std::enable_shared_from_this<consumer_core> {
     bool has_ready() const { return !ready_.empty() && !is_holding_; }
     /// The first delivery that waits.
     delivery take();
-    /// Undoes `take`. The messages must be in order, and at least one.
-    void take_back(std::vector<delivery> messages);
+    /// Undoes `take`. The messages must be in order.
+    void take_back(std::vector<delivery> messages, bool were_seen);
     const proto::ring<delivery>& ready() const { return ready_; }
+    std::size_t ready_bytes() const { return ready_bytes_; }
+    bool is_holding() const { return is_holding_; }
+    /// So many deliveries may wait, whatever the limits on their number and bytes.
+    void reserve(std::size_t count) { reserved_count_ = std::max(reserved_count_, count); }
     bool is_prefetch_used_up() const;
-    /// The options of the first call apply.
-    void collect_batches(const batch_options& options);
-    /// Only after `collect_batches`.
-    batch_collector& batches() const { return *batches_; }
     void next(operation_id operation, delivery_callback done);
     /// Calls back without a delivery when none has come within `longest`.
     void next_within(duration longest, operation_id operation, optional_delivery_callback done);
+    /// The program waits for a delivery through the listener, and not with `next`.
+    void set_awaited(bool is_awaited);
     /// Has that delivery come on the present channel?
     bool has_received(delivery_id message) const;
     /// Is that delivery settled, being saved, or taken back by the broker?
@@ -159,6 +147,8 @@ class consumer_core : public std::enable_shared_from_this<consumer_core> {
     /// Method: ack, nack or reject.
     template <class Method>
     settle_result settle(proto::channel_id where, const Method& method);
+    /// For a handler that has returned. It warns if that is too late. `is_urgent` writes at once.
+    void acknowledge(delivery_span batch, bool is_urgent);
     /// The deliveries of the present channel that nobody has settled yet.
     std::size_t unsettled_count() const;
     /// See `delivery_saver`.
@@ -173,13 +163,25 @@ class consumer_core : public std::enable_shared_from_this<consumer_core> {
     /// Pauses or resumes.
     void aim_for(proto::subscription::aim next, operation_id operation, close_callback done);
     void set_prefetch(std::uint16_t count, operation_id operation, close_callback done);
-    /// Subscribes again, so that the deliveries in hand do not count against the prefetch.
+    /// Like `set_prefetch`, for a prefetch that is used up. A cancel would hand a queue with a
+    /// single active consumer to its standby while this one is at work. So the old subscription
+    /// stays until the new one gets a delivery, which rules that out, or until all deliveries are
+    /// finished.
+    void raise_prefetch(std::uint16_t count);
+    /// Until the broker has confirmed the new subscription.
+    bool is_raising_prefetch() const { return is_raising_prefetch_; }
+    bool has_two_subscriptions() const { return !replaced_tag_.empty(); }
+    bool is_subscribed_as(std::string_view tag) const {
+        return tag == consumer_tag_ || (keeps_replaced_ && tag == replaced_tag_);
+    }
+    /// Subscribes again if it may, so that the deliveries in hand do not count against the
+    /// prefetch.
     void renew_prefetch();
     /// Does the broker send so many deliveries without an acknowledgement?
     bool prefetches(std::uint16_t count) const;
     /// May a second basic.consume precede the basic.cancel of the first?
     bool may_overlap() const;
-    retry_limits limits_of_retries() const;
+    std::optional<std::chrono::milliseconds> consumer_timeout() const;
 
     /// For a close that follows later: stops deliveries, unless the close may need the consumer.
     void wind_down();
@@ -191,9 +193,10 @@ class consumer_core : public std::enable_shared_from_this<consumer_core> {
     bool leaves_requeues_to_close() const { return ended_ && life_.is(state::consuming); }
     /// Returns a delivery that was taken, but that no handler has seen.
     void give_back(const delivery& message);
+    /// Returns a delivery whose handler will never finish.
+    void return_unfinished(delivery_id message, bool is_redelivered);
     /// Deals with the deliveries that the program has not taken.
     void on_channel_closing();
-    void drain(const drain_request& request, operation_id operation, close_callback done);
     /// Closes the channel.
     void close(operation_id operation, close_callback done);
     void limit_commit_wait(time_point deadline) const;
@@ -210,9 +213,6 @@ class consumer_core : public std::enable_shared_from_this<consumer_core> {
     void on_closed();
 
   private:
-    template <class Method>
-    friend class settle_request;
-
     using aim = proto::subscription::aim;
     using state = proto::subscription::state;
 
@@ -247,14 +247,11 @@ class consumer_core : public std::enable_shared_from_this<consumer_core> {
     // consumer_buffer.cpp
     void drop_stale_deliveries();
     void overflow(bool is_too_many, std::size_t delivery_size);
-    bool has_room_for_batch() const;
     void pace();
     void let_input_go();
-    void recall_lent_deliveries() const;
 
     // consumer_closing.cpp
     void close_channel(operation_id operation, close_callback done);
-    void end_lookahead();
     consumer_ending ending() const;
 
     // consumer_interruptions.cpp
@@ -284,10 +281,16 @@ class consumer_core : public std::enable_shared_from_this<consumer_core> {
     void send_cancel();
     void follow_aim();
     void replace();
+    void cancel_replaced();
+    void stop_keeping_replaced();
+    void hand_over_if_finished(delivery_span finished);
     void resume();
     void pause_when_full();
     void end_on_open_channel(errc why);
-    void notify_pool() const;
+    void notify(consumer_event event) const {
+        if (listener_.on_event)
+            listener_.on_event(event);
+    }
     std::string fresh_tag();
     void note_declaration();
     template <class Method>
@@ -310,13 +313,17 @@ class consumer_core : public std::enable_shared_from_this<consumer_core> {
     std::string consumer_tag_;
     std::string replaced_tag_;        ///< with the last prefetch, until it is cancelled
     std::uint16_t prefetch_sent_ = 0; ///< on this channel
-    std::uint16_t demand_ = 0;        ///< deliveries until it pauses; see `on_demand`
+    std::uint16_t replaced_prefetch_ = 0;
+    std::uint16_t demand_ = 0; ///< deliveries until it pauses; see `on_demand`
     bool has_begun_ = false;
     bool shares_channel_ = false;
     bool belongs_to_client_ = false;
-    bool is_run_by_threads_ = false;
+    bool is_run_ = false;
+    bool is_awaited_ = false;
     std::atomic<bool> is_end_requested_ = false;
-    std::atomic<unsigned> queued_settlement_count_ = 0;
+    bool is_raising_prefetch_ = false;
+    bool keeps_replaced_ = false; ///< see `raise_prefetch`
+    bool is_new_standby_ = false; ///< the new subscription gets nothing of a backlog
     bool is_renewal_due_ = false;
     bool was_paused_ = false;        ///< by our own basic.cancel, since the last basic.consume
     bool may_lack_bindings_ = false; ///< it heals its queue, which it has left unwatched
@@ -329,83 +336,24 @@ class consumer_core : public std::enable_shared_from_this<consumer_core> {
     proto::stream_position position_;
     proto::ring<delivery> ready_;
     std::size_t ready_bytes_ = 0;
+    std::size_t reserved_count_ = 0;
     std::unique_ptr<overflow_state> overflow_; ///< null until it has overflowed
     waiters<delivery> waiters_;
     waiters<> aim_waiters_; ///< of pause, resume and set_prefetch
     waiters<> stop_waiters_;
     failure ended_; ///< what `next` reports when nothing is left
     final_reason why_ended_;
-    std::shared_ptr<rpc_core> calls_;
-    std::weak_ptr<handler_pool> pool_;
-    std::weak_ptr<failed_deliveries> failed_;
+    consumer_listener listener_;
     std::shared_ptr<delivery_saver> saver_; ///< null until a message has to be saved
-    std::unique_ptr<batch_collector> batches_;
-};
-
-template <class Token>
-inline constexpr bool is_future = false;
-template <class Allocator>
-inline constexpr bool is_future<asio::use_future_t<Allocator>> = true;
-template <class Token>
-inline constexpr bool is_future<with_reason_t<Token>> = is_future<Token>;
-
-/// Starts `consumer::drain`, and identifies who waits for it: a handler must not wait for itself.
-struct drain_request {
-    template <class Token>
-    static drain_request with() {
-        return {.thread = is_future<Token> ? std::this_thread::get_id() : std::thread::id{}};
-    }
-    drain_request for_slot(asio::cancellation_slot slot) const { return {slot, thread}; }
-    void operator()(consumer_core& self, operation_id operation, close_callback done) const {
-        self.drain(*this, operation, std::move(done));
-    }
-
-    bool is_awaited_by(asio::cancellation_slot slot) const {
-        return coroutine.is_connected() && coroutine == slot;
-    }
-
-    asio::cancellation_slot coroutine{}; ///< of the coroutine that awaits it; only compared
-    std::thread::id thread{};            ///< that has got its future
-};
-
-/// Starts a settlement of the program. Method: ack, nack or reject.
-template <class Method>
-class settle_request {
-  public:
-    settle_request(proto::channel_id channel, const Method& method)
-        : channel_(channel), method_(method) {}
-
-    void on_dispatch(consumer_core& consumer) {
-        ++consumer.queued_settlement_count_;
-        is_queued_ = true;
-    }
-    template <class Done>
-    void operator()(consumer_core& consumer, operation_id /*operation*/, Done done) const {
-        if (is_queued_)
-            --consumer.queued_settlement_count_;
-        done(consumer.settle(channel_, method_));
-    }
-
-  private:
-    proto::channel_id channel_;
-    Method method_;
-    bool is_queued_ = false;
 };
 
 /// The next delivery; does not suspend when it has come already.
 asio::awaitable<delivery> wait_next(std::shared_ptr<consumer_core> core);
 
-/// The next batch of a consumer that collects them.
-asio::awaitable<std::vector<delivery>> wait_batch(const std::shared_ptr<consumer_core>& core);
-
 /// Settles a delivery; does not suspend on the strand. Method: ack, nack or reject.
 template <class Method>
 asio::awaitable<settle_result> settle(std::shared_ptr<consumer_core> core, proto::channel_id where,
                                       Method method);
-
-/// Starts a `handler_pool`.
-void run_handler(handle<consumer_core> from, any_handler handler, const run_options& options,
-                 operation_id operation, close_callback done);
 
 /// Opens a channel and consumes on it.
 void open_consumer(connection_core& on, consumer_request wanted, operation_id operation,

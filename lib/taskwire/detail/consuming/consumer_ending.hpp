@@ -3,7 +3,7 @@
 #include <cstdint>
 
 #include <taskwire/consumer_options.hpp>
-#include <taskwire/detail/consuming/declared_queue.hpp>
+#include <taskwire/detail/broker/declared_queue.hpp>
 #include <taskwire/proto/channel.hpp>
 
 namespace taskwire::detail {

@@ -16,6 +16,7 @@ constexpr std::chrono::milliseconds deletion_check_interval{10};
 void consumer_core::on_cancelled_by_broker(std::string_view tag) {
     drop_stale_deliveries();
     position_.rewind();
+    stop_keeping_replaced();
     if (tag != consumer_tag_) // it is being replaced
         return;
     log(*queue_, log_level::warning, describe(failure{errc::consumer_cancelled}),
@@ -88,6 +89,9 @@ bool consumer_core::outlasts(const close_reason& refusal) {
 void consumer_core::on_closed() {
     life_.become(state::idle);
     again_.cancel();
+    if (std::exchange(keeps_replaced_, false))
+        replaced_tag_.clear();
+    is_raising_prefetch_ = false;
     let_input_go();
     drop_stale_deliveries();
     const close_reason& why = *channel_->reason();
@@ -101,8 +105,8 @@ void consumer_core::on_closed() {
     // permission to publish, every reply would be refused.
     const bool is_reply_refused = is_run() && why.method == spec::basic::publish::id &&
                                   why.code != reply_code::access_refused;
-    const bool was_wrong =
-        keeper_.on_ended && !is_late && (calls_ || is_reply_refused || was_no_stream(why));
+    const bool was_wrong = keeper_.on_ended && !is_late &&
+                           (listener_.makes_calls || is_reply_refused || was_no_stream(why));
     if (!is_restored && !is_late && !was_wrong) {
         if (!outlasts(why))
             end(channel_->closed_failure());

@@ -1,9 +1,11 @@
 // The part of consumer_core that carries out the steps of its proto::subscription.
 #include <taskwire/detail/consuming/consumer_core.hpp>
 
-#include <taskwire/detail/consuming/queue_probe.hpp>
-#include <taskwire/detail/consuming/rpc_core.hpp>
+#include <algorithm>
+#include <utility>
+
 #include <taskwire/detail/session/channel_core.hpp>
+#include <taskwire/detail/session/queue_probe.hpp>
 #include <taskwire/detail/session/session.hpp>
 #include <taskwire/detail/task_format/truncate.hpp>
 
@@ -142,8 +144,8 @@ void consumer_core::consume(operation_id operation, close_callback done) {
                           self->consumer_tag_ = method.consumer_tag;
                           self->life_.become(state::consuming);
                           on->attach(self->consumer_tag_, self);
-                          if (self->calls_)
-                              self->calls_->bind(on);
+                          self->is_raising_prefetch_ = false;
+                          self->notify(consumer_event::subscribed);
                           self->follow_aim();
                           if (std::exchange(self->may_lack_bindings_, false) && self->heals_queue())
                               self->keeper_.restore(consumer_need::bindings);
@@ -170,17 +172,18 @@ void consumer_core::note_declaration() {
 }
 
 /// Before RabbitMQ 4.3 the consumer's own timeout does not replace the queue's.
-retry_limits consumer_core::limits_of_retries() const {
+std::optional<std::chrono::milliseconds> consumer_core::consumer_timeout() const {
     auto timeout = what_.arguments.get<std::chrono::milliseconds>("x-consumer-timeout");
     if (const auto declared = declared_.consumer_timeout)
         timeout = std::min(*declared, timeout.value_or(*declared));
-    return {.may_be_quorum = declared_.may_be_quorum, .consumer_timeout = timeout};
+    return timeout;
 }
 
 void consumer_core::stop(operation_id operation, close_callback done) {
     if (ended_)
         return done({});
     life_.want(aim::end);
+    stop_keeping_replaced();
     if (life_.is_at_rest() || life_.is(state::starting)) {
         end_on_open_channel(errc::cancelled);
         return done({});
@@ -227,6 +230,7 @@ bool consumer_core::cancel_may_delete_queue() const {
 void consumer_core::aim_for(aim next, operation_id operation, close_callback done) {
     if (ended_)
         return done(ended_);
+    is_raising_prefetch_ = false;
     if (next == aim::rest && cancel_may_delete_queue())
         return done(auto_delete_refusal("pause", what_.queue, "stop settling deliveries instead"));
     life_.want(next);
@@ -246,7 +250,15 @@ void consumer_core::set_prefetch(std::uint16_t count, operation_id operation, cl
     aim_for(life_.wants(aim::rest) ? aim::rest : aim::consume, operation, std::move(done));
 }
 
+void consumer_core::raise_prefetch(std::uint16_t count) {
+    what_.options.prefetch_count = count;
+    is_raising_prefetch_ = life_.is(state::consuming) && life_.wants(aim::consume);
+    follow_aim();
+}
+
 void consumer_core::renew_prefetch() {
+    if (!may_overlap())
+        return;
     is_renewal_due_ = true;
     follow_aim();
 }
@@ -268,13 +280,53 @@ bool consumer_core::may_overlap() const {
 void consumer_core::replace() {
     channel_->owner().expect_crossing_deliveries(channel_->id());
     replaced_tag_ = std::exchange(consumer_tag_, {});
+    replaced_prefetch_ = prefetch_sent_;
+    is_new_standby_ = false;
+    keeps_replaced_ = is_raising_prefetch_ && aim_waiters_.empty() && !is_renewal_due_;
     channel_->attach(consumer_tag_, shared_from_this()); // in case the broker cancels the old one
     consume(0, [](const failure&) {});
+    if (!keeps_replaced_)
+        cancel_replaced();
+}
+
+void consumer_core::stop_keeping_replaced() {
+    if (std::exchange(keeps_replaced_, false))
+        cancel_replaced();
+}
+
+/// The cancel precedes the acknowledgements, so that no delivery can cross it. If it could stall a
+/// backlog, it waits until the queue is empty.
+void consumer_core::hand_over_if_finished(delivery_span finished) {
+    const auto count = unsettled_count();
+    const auto finished_count = std::ranges::count_if(
+        finished, [this](const delivery& message) { return !is_stale(message); });
+    if (is_raising_prefetch_ || count < replaced_prefetch_ ||
+        !std::cmp_equal(count, finished_count))
+        return;
+    if (!channel_->owner().facts().cancel_stalls_standby || declared_.is_quorum)
+        return stop_keeping_replaced();
+    const spec::queue::declare check{.queue = what_.queue, .passive = true};
+    channel_->request(
+        proto::encode_method(check), 0,
+        [self = shared_from_this()](const failure&, const proto::event::reply* reply) {
+            if (reply == nullptr)
+                return;
+            spec::queue::declare_ok answer;
+            wire::reader in{reply->arguments};
+            wire::decode(in, answer);
+            self->is_new_standby_ = answer.message_count != 0;
+            if (!self->is_new_standby_ && self->unsettled_count() == 0)
+                self->stop_keeping_replaced();
+        });
+}
+
+void consumer_core::cancel_replaced() {
     channel_->request(proto::encode_method(spec::basic::cancel{.consumer_tag = replaced_tag_}), 0,
                       [self = shared_from_this()](const failure& what, const proto::event::reply*) {
                           self->channel_->detach(std::exchange(self->replaced_tag_, {}));
                           if (!what)
                               self->follow_aim();
+                          self->notify(consumer_event::changed);
                       });
 }
 
@@ -315,6 +367,8 @@ void consumer_core::follow_aim() {
     using step = proto::subscription::step;
     if (ended_ || life_.wants(aim::end))
         return;
+    if (!aim_waiters_.empty() || is_renewal_due_)
+        stop_keeping_replaced();
     if (!replaced_tag_.empty())
         return;
     const bool is_outdated = life_.is(state::consuming) && life_.wants(aim::consume) &&

@@ -1,7 +1,7 @@
 // The part of consumer_core that works with its delivery_saver, once it needs one.
 #include <taskwire/detail/consuming/consumer_core.hpp>
 
-#include <taskwire/detail/consuming/delivery_saver.hpp>
+#include <taskwire/detail/saving/delivery_saver.hpp>
 #include <taskwire/detail/session/channel_core.hpp>
 #include <taskwire/detail/session/session.hpp>
 
@@ -56,7 +56,7 @@ std::size_t consumer_core::unsettled_count() const {
 
 /// The message counts as newly arrived, but keeps its place among those that wait.
 void consumer_core::put_back(delivery&& message) {
-    message.received_at_ = now();
+    set_arrival(message, now());
     ready_bytes_ += message.size();
     ready_.push_back(std::move(message));
     for (auto place = ready_.size() - 1;
@@ -67,12 +67,12 @@ void consumer_core::put_back(delivery&& message) {
 
 void consumer_core::set_holding(bool is_holding) {
     is_holding_ = is_holding;
-    recall_lent_deliveries();
+    notify(consumer_event::recalled);
     serve_waiters();
 }
 
 void consumer_core::go_on_beside_copies() {
-    if (may_overlap() && !options().no_ack && prefetch_sent_ != 0)
+    if (!options().no_ack && prefetch_sent_ != 0)
         renew_prefetch();
 }
 

@@ -43,6 +43,12 @@ void consumer_core::warn_of_spent_attempt() {
                  "queue " + queue_name());
 }
 
+void consumer_core::set_awaited(bool is_awaited) {
+    is_awaited_ = is_awaited;
+    if (is_awaited)
+        watch_for_stall();
+}
+
 /// Called whenever the program waits for a delivery, so that many short waits add up.
 void consumer_core::watch_for_stall() {
     if (!queue_->records().on_log || (stall_ && stall_->has_warned) || ended_ || is_run() ||
@@ -70,7 +76,7 @@ void consumer_core::watch_for_stall() {
         stall_->timer.expires_at(stall_->stalled_at);
         stall_->timer.async_wait([self = shared_from_this()](std::error_code stopped) {
             self->stall_->is_timer_armed = false;
-            if (!stopped && !self->waiters_.empty())
+            if (!stopped && (!self->waiters_.empty() || self->is_awaited_))
                 self->watch_for_stall();
         });
     }

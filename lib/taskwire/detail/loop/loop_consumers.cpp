@@ -13,8 +13,11 @@ void loop_consumers::add(std::uint64_t number, std::shared_ptr<consumer_core> co
     consumer.core = std::move(core);
     consumer.is_no_ack = consumer.core->options().no_ack;
     consumer.program = std::move(program);
-    if (const auto& retries = consumer.program.retries)
-        consumer.failed = std::make_shared<failed_deliveries>(consumer.core, *retries);
+    if (const auto& retries = consumer.program.retries) {
+        consumer.driver =
+            std::make_shared<handler_driver>(consumer.core, *retries, /*is_event_loop=*/true);
+        consumer.driver->set_handlers(1, std::nullopt);
+    }
     await_delivery(consumer);
 }
 
@@ -53,18 +56,39 @@ bool loop_consumers::is_foreign(proto::channel_id channel) const {
     return origin != 0 && !origins_.contains(origin);
 }
 
-/// Hands over the first delivery at once, and the rest of the batch when the connection has parsed
-/// all that it has read.
 void loop_consumers::await_delivery(entry& consumer) {
     consumer.finished_tag = consumer.last_seen_tag.load(std::memory_order_relaxed);
+    if (consumer.driver)
+        return await_call(consumer);
     consumer.core->next(0, [this, &consumer](const failure& fault, delivery&& first) {
         if (fault)
             return client_.queue().push([this, &consumer, fault] { end(consumer, fault); });
-        const auto bytes = first.size();
-        follow_channel(consumer);
-        hand_over(consumer, std::move(first));
-        client_.queue().push([this, &consumer, bytes] { complete_batch(consumer, bytes); });
+        start_batch(consumer, std::move(first));
     });
+}
+
+void loop_consumers::await_call(entry& consumer) {
+    auto& driver = *consumer.driver;
+    if (handler_call call; driver.take_call(call)) {
+        consumer.failure_count = call.failure_count;
+        return start_batch(consumer, std::move(call.batch.front()));
+    }
+    if (driver.machine().is_exhausted())
+        return client_.queue().push([this, &consumer] { end(consumer, consumer.core->ended()); });
+    consumer.core->set_awaited(!consumer.core->has_ready());
+    driver.await_call(0, [this, &consumer](const failure&) {
+        consumer.core->set_awaited(false);
+        client_.queue().push([this, &consumer] { await_call(consumer); });
+    });
+}
+
+/// Hands over the first delivery at once, and the rest of the batch when the connection has parsed
+/// all that it has read.
+void loop_consumers::start_batch(entry& consumer, delivery first) {
+    const auto bytes = first.size();
+    follow_channel(consumer);
+    hand_over(consumer, std::move(first));
+    client_.queue().push([this, &consumer, bytes] { complete_batch(consumer, bytes); });
 }
 
 void loop_consumers::follow_channel(entry& consumer) {
@@ -84,28 +108,30 @@ void loop_consumers::hand_over(entry& consumer, delivery message) {
     record_origin(message.channel());
     if (is_stopped_) // the loop will skip it, and the close may still be waiting for copies
         consumer.core->set_last_seen_tag(consumer.last_seen_tag);
-    auto job = [this, &consumer, message = std::move(message)]() mutable {
+    thread_.loop.post([this, &consumer, message = std::move(message)]() mutable {
         call_program(consumer, std::move(message));
-    };
-    if (consumer.failed)
-        run_in_order(consumer, std::move(job));
-    else
-        thread_.loop.post(std::move(job));
+    });
 }
 
 /// Runs on the loop's thread. A message that could not be saved comes with an earlier tag.
 void loop_consumers::call_program(entry& consumer, delivery&& message) {
     if (is_stopped_ || (!consumer.is_no_ack && consumer.channel->why_ended().get()))
         return;
-    if (arrival_of(message) <= consumer.retrying.returned_at)
-        return thread_.post(
-            [&consumer, message = std::move(message)] { consumer.core->give_back(message); });
+    if (consumer.has_thrown)
+        return consumer.unstarted.push_back(std::move(message));
     if (message.delivery_tag() > consumer.last_seen_tag.load(std::memory_order_relaxed))
         consumer.last_seen_tag.store(message.delivery_tag(), std::memory_order_relaxed);
-    if (consumer.failed)
-        call_and_catch(consumer, std::move(message));
-    else
-        call_and_rethrow(consumer, std::move(message));
+    const auto give_back = [&consumer, id = message.id(), is_redelivered = message.redelivered()] {
+        consumer.core->return_unfinished(id, is_redelivered);
+    };
+    try {
+        consumer.driver ? call_and_catch(consumer, std::move(message))
+                        : call_and_rethrow(consumer, std::move(message));
+    } catch (...) {
+        if (!std::current_exception()) // `pthread_cancel`
+            thread_.post(give_back);
+        throw;
+    }
 }
 
 void loop_consumers::complete_batch(entry& consumer, std::size_t bytes) {
@@ -114,22 +140,26 @@ void loop_consumers::complete_batch(entry& consumer, std::size_t bytes) {
     const auto bytes_max = std::min(batch_bytes_max, core.options().delivery_bytes_max);
     for (std::size_t count = 1; count < count_max && bytes < bytes_max && core.has_ready();
          ++count) {
-        auto message = core.take();
-        bytes += message.size();
-        hand_over(consumer, std::move(message));
+        auto message = consumer.driver ? consumer.driver->machine().take_ahead() : core.take();
+        if (!message)
+            break;
+        bytes += message->size();
+        hand_over(consumer, std::move(*message));
     }
     const auto finish = [this, &consumer] {
-        thread_.post([this, &consumer] { await_delivery(consumer); });
+        if (const auto& driver = consumer.driver) {
+            consumer.has_thrown = false;
+            driver->machine().on_unstarted({std::exchange(consumer.unstarted, {})});
+            driver->release();
+        }
+        await_delivery(consumer);
     };
-    if (consumer.failed)
-        run_in_order(consumer, finish);
-    else
-        thread_.loop.post(finish);
+    thread_.loop.post([this, finish] { thread_.post(finish); });
 }
 
 void loop_consumers::end(entry& consumer, const failure& reason) {
     consumer.has_ended = true;
-    consumer.program.on_end(consumer.failed ? consumer.failed->with_remedy(reason) : reason);
+    consumer.program.on_end(consumer.driver ? consumer.driver->with_remedy(reason) : reason);
     remove_if_finished(consumer);
 }
 

@@ -2,14 +2,14 @@
 
 #include <atomic>
 #include <cstdint>
-#include <deque>
 #include <functional>
 #include <map>
 #include <memory>
 #include <optional>
 #include <set>
+#include <vector>
 
-#include <taskwire/detail/consuming/failed_deliveries.hpp>
+#include <taskwire/detail/handlers/handler_driver.hpp>
 #include <taskwire/detail/loop/client_thread.hpp>
 #include <taskwire/detail/recovery/client_core.hpp>
 #include <taskwire/detail/session/channel_core.hpp>
@@ -67,14 +67,6 @@ class loop_consumers {
     }
 
   private:
-    /// After an exception, the rest of a consumer's batch waits until the strand has decided what
-    /// follows. Only the loop's thread uses this.
-    struct retry_state {
-        bool has_thrown = false;
-        bool is_suspended = false;
-        std::deque<callback<>> waiting_jobs;
-        time_point returned_at = time_point::min(); ///< see `failed_deliveries::returned_at`
-    };
     struct entry {
         std::uint64_t number = 0;
         std::shared_ptr<consumer_core> core;
@@ -84,11 +76,17 @@ class loop_consumers {
         std::atomic<std::uint64_t> last_seen_tag = 0; ///< on that channel; the loop writes it
         std::uint64_t finished_tag = 0; ///< `last_seen_tag` after the last whole batch
         bool has_ended = false;
-        std::shared_ptr<failed_deliveries> failed; ///< only with `handlers::retries`
-        retry_state retrying;
+        std::shared_ptr<handler_driver> driver; ///< only with `handlers::retries`
+        // The loop's thread has these while it works on a batch.
+        std::uint64_t failure_count = 0; ///< of the batch's first delivery
+        bool has_ever_thrown = false;
+        bool has_thrown = false; ///< the rest of the batch then goes back to the strand
+        std::vector<delivery> unstarted;
     };
 
     void await_delivery(entry& consumer);
+    void await_call(entry& consumer);
+    void start_batch(entry& consumer, delivery first);
     void follow_channel(entry& consumer);
     void hand_over(entry& consumer, delivery message);
     void call_program(entry& consumer, delivery&& message);
@@ -100,11 +98,6 @@ class loop_consumers {
     void call_and_rethrow(entry& consumer, delivery&& message);
     void report_if_unsettled(delivery_id message, const std::string& cause);
     void call_and_catch(entry& consumer, delivery&& message);
-    void on_thrown(entry& consumer, delivery message, const handler_failure& thrown);
-    void pause(entry& consumer, delivery message, time_point end);
-    void resume(entry& consumer, std::optional<delivery> retried);
-    void run_in_order(entry& consumer, callback<> job);
-    void run_waiting_job(entry& consumer);
     entry* holder_of(delivery_id message) const;
 
     client_core& client_;

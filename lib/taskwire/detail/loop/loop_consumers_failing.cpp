@@ -10,6 +10,8 @@ void loop_consumers::call_and_rethrow(entry& consumer, delivery&& message) {
     try {
         consumer.program.on_delivery(std::move(message));
     } catch (...) {
+        if (!std::current_exception())
+            throw;
         const auto check = std::bind_front(&loop_consumers::report_if_unsettled, this, id,
                                            what_of(std::current_exception()));
         thread_.loop.post([this, check] { thread_.post(check); });
@@ -30,87 +32,26 @@ void loop_consumers::report_if_unsettled(delivery_id message, const std::string&
 /// Runs on the loop's thread. The callback may move the delivery away before it throws, so a retry
 /// needs a clone. The commands precede the end of the batch, and so that of `consumer`.
 void loop_consumers::call_and_catch(entry& consumer, delivery&& message) {
+    const auto failure_count = std::exchange(consumer.failure_count, 0);
     try {
         consumer.program.on_delivery(message.clone());
     } catch (...) {
-        consumer.retrying.has_thrown = consumer.retrying.is_suspended = true;
-        return thread_.post([this, &consumer, message = std::move(message),
-                             thrown = handler_failure{std::current_exception()}]() mutable {
-            on_thrown(consumer, std::move(message), thrown);
+        if (!std::current_exception())
+            throw;
+        consumer.has_thrown = consumer.has_ever_thrown = true;
+        handler_call call{.batch = {}, .failure_count = failure_count};
+        call.batch.push_back(std::move(message));
+        return thread_.post([&consumer, call = std::move(call),
+                             thrown = failure_of_handler(std::current_exception())]() mutable {
+            if (!consumer.driver->on_threw(std::move(call), thrown).empty())
+                consumer.program.on_exception(failure_with(errc::handler_failed, thrown.cause));
         });
     }
-    if (consumer.retrying.has_thrown)
-        thread_.post([&consumer, id = message.id(), is_redelivered = message.redelivered()] {
-            consumer.failed->on_success(id, is_redelivered);
+    if (consumer.has_ever_thrown)
+        thread_.post([&consumer, message = std::move(message)] {
+            consumer.driver->machine().on_returned({&message, 1});
+            consumer.driver->advance();
         });
-}
-
-/// The loop serves other consumers too, so only a retry in place makes this one pause.
-void loop_consumers::on_thrown(entry& consumer, delivery message, const handler_failure& thrown) {
-    if (!consumer.failed->report(thrown).empty())
-        consumer.program.on_exception(thrown.to_failure());
-    const auto failed = message.clone();
-    consumer.failed->settle(
-        {&failed, 1}, thrown, false, 0,
-        [this, &consumer, message = std::move(message)](const failure&, next_step&& step) mutable {
-            if (step.retries)
-                pause(consumer, std::move(message), step.pause_end);
-            else
-                resume(consumer, std::nullopt);
-        });
-}
-
-void loop_consumers::pause(entry& consumer, delivery message, time_point end) {
-    const auto timer = std::make_shared<asio::steady_timer>(
-        thread_.get_strand(), consumer.core->is_ending() ? time_point{} : end);
-    const auto waiter = next_operation();
-    consumer.failed->interruption_waiters().add(waiter,
-                                                [timer](const failure&) { timer->cancel(); });
-    timer->async_wait(
-        [this, &consumer, timer, waiter, message = std::move(message)](std::error_code) mutable {
-            consumer.failed->interruption_waiters().cancel(waiter);
-            const bool retries = consumer.failed->may_retry(message);
-            resume(consumer, retries ? std::optional{std::move(message)} : std::nullopt);
-        });
-}
-
-void loop_consumers::resume(entry& consumer, std::optional<delivery> retried) {
-    thread_.loop.post([this, &consumer, returned_at = consumer.failed->returned_at(),
-                       retried = std::move(retried)]() mutable {
-        retry_state& state = consumer.retrying;
-        state.is_suspended = false;
-        state.returned_at = returned_at;
-        if (retried)
-            state.waiting_jobs.emplace_front(
-                [this, &consumer, message = std::move(*retried)]() mutable {
-                    call_program(consumer, std::move(message));
-                });
-        run_waiting_job(consumer);
-    });
-}
-
-/// Posts a job of the consumer's batch to the loop.
-void loop_consumers::run_in_order(entry& consumer, callback<> job) {
-    thread_.loop.post([&state = consumer.retrying, job = std::move(job)]() mutable {
-        if (state.is_suspended || !state.waiting_jobs.empty())
-            state.waiting_jobs.push_back(std::move(job));
-        else
-            job();
-    });
-}
-
-/// Runs on the loop's thread, one job at a time, so that the limits of `dispatch` hold. The last
-/// job of a batch may end `consumer`.
-void loop_consumers::run_waiting_job(entry& consumer) {
-    retry_state& state = consumer.retrying;
-    if (state.waiting_jobs.empty())
-        return;
-    auto job = std::move(state.waiting_jobs.front());
-    state.waiting_jobs.pop_front();
-    const bool has_more = !state.waiting_jobs.empty();
-    job();
-    if (has_more && !state.is_suspended)
-        thread_.loop.post([this, &consumer] { run_waiting_job(consumer); });
 }
 
 /// Null unless the delivery is still to be settled.

@@ -4,7 +4,7 @@
 #include <memory>
 #include <string>
 
-#include <taskwire/detail/consuming/delivery_saver.hpp>
+#include <taskwire/detail/saving/delivery_saver.hpp>
 
 namespace taskwire::proto {
 class connection;

@@ -1,8 +1,8 @@
 #include <taskwire/detail/session/channel_core.hpp>
 
 #include <taskwire/detail/consuming/consumer_core.hpp>
-#include <taskwire/detail/consuming/rpc_core.hpp>
 #include <taskwire/detail/publishing/publisher_core.hpp>
+#include <taskwire/detail/rpc/rpc_core.hpp>
 #include <taskwire/detail/session/session.hpp>
 #include <taskwire/proto/find_consumer.hpp>
 

@@ -69,15 +69,20 @@ class session final : public connection_core, public std::enable_shared_from_thi
     /// Calls a function, and writes nothing before its end, so that its acknowledgements can merge.
     template <class Function>
     void group_commands(const Function& function) {
-        is_grouping_ = true;
+        const bool was_grouping = std::exchange(is_grouping_, true);
         try {
             function();
         } catch (...) {
-            is_grouping_ = false;
+            is_grouping_ = was_grouping;
             throw;
         }
-        is_grouping_ = false;
+        is_grouping_ = was_grouping;
         after_command();
+    }
+    /// Writes all acknowledgements now, also those that are delayed.
+    void write_acknowledgements() {
+        machine_.release_acks_due_by(never);
+        flush();
     }
     /// A consumer has an `ack_delay`, so no blocking read may hold up the timer from now on.
     void expect_delayed_acks() { has_delayed_acks_ = true; }

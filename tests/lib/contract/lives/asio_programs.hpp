@@ -45,15 +45,15 @@ class consumer_program : public asynchronous_program {
   public:
     using asynchronous_program::asynchronous_program;
 
-    void start(std::string_view queue, const consumer_options& options) {
-        consumer_ = take(client_.open_consumer(queue, options, use_future));
-    }
     void pause() { take(consumer_.pause(use_future)); }
     void resume() { take(consumer_.resume(use_future)); }
     void set_prefetch(std::uint16_t count) { take(consumer_.set_prefetch(count, use_future)); }
     void cancel() { take(consumer_.cancel(use_future)); }
 
   protected:
+    void subscribe(std::string_view queue, const consumer_options& options) {
+        consumer_ = take(client_.open_consumer(queue, options, use_future));
+    }
     std::future<void> start_end() {
         if (life_.end == ending::drain)
             return consumer_.drain(use_future);
@@ -68,6 +68,9 @@ class asio_program : public consumer_program {
   public:
     using consumer_program::consumer_program;
 
+    void start(std::string_view queue, const consumer_options& options) {
+        subscribe(queue, options);
+    }
     std::optional<delivery> next_within(std::chrono::milliseconds timeout) {
         return consumer_.next_within(timeout, use_future).get();
     }
@@ -118,7 +121,7 @@ class run_program : public consumer_program {
     }
 
     void start(std::string_view queue, const consumer_options& options) {
-        consumer_program::start(queue, options);
+        subscribe(queue, options);
         gate_.emplace(consumer_.get_executor(), asio::steady_timer::time_point::max());
         const auto on_batch = [this](std::span<const delivery> batch) { return handle(batch); };
         const auto on_message = [this](const delivery& message) { return handle({&message, 1}); };

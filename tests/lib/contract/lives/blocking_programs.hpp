@@ -19,9 +19,6 @@ class synchronous_program {
         : life_(life), log_(log), client_(options) {}
 
     void declare(const spec::queue::declare& method) { client_.request(method); }
-    void start(std::string_view queue, const consumer_options& options) {
-        consumer_ = client_.open_consumer(queue, options);
-    }
     std::uint64_t received_count() { return client_.read_counters().delivered; }
 
     void pause() { consumer_.pause(); }
@@ -29,14 +26,17 @@ class synchronous_program {
     void set_prefetch(std::uint16_t count) { consumer_.set_prefetch(count); }
     void cancel() { consumer_.cancel(); }
 
-    void end() {
+  protected:
+    void subscribe(std::string_view queue, const consumer_options& options) {
+        consumer_ = client_.open_consumer(queue, options);
+    }
+    void close_as_planned() {
         if (life_.end == ending::close_consumer)
             consumer_.close();
         if (life_.end == ending::close_client)
             client_.close();
     }
 
-  protected:
     const plan& life_;
     journal& log_;
     blocking::client client_;
@@ -46,6 +46,11 @@ class synchronous_program {
 class blocking_program : public synchronous_program {
   public:
     using synchronous_program::synchronous_program;
+
+    void start(std::string_view queue, const consumer_options& options) {
+        subscribe(queue, options);
+    }
+    void end() { close_as_planned(); }
 
     std::optional<delivery> next_within(std::chrono::milliseconds timeout) {
         return consumer_.next_within(timeout);
@@ -80,7 +85,7 @@ class blocking_run_program : public synchronous_program {
     ~blocking_run_program() { stop(); }
 
     void start(std::string_view queue, const consumer_options& options) {
-        synchronous_program::start(queue, options);
+        subscribe(queue, options);
         for (int count = 0; count < life_.handler.concurrency; ++count)
             threads_.push_back(std::async(std::launch::async, [this] { run(); }));
     }
@@ -99,7 +104,7 @@ class blocking_run_program : public synchronous_program {
         for (const auto& thread : threads_)
             if (thread.wait_for(patience) != std::future_status::ready)
                 log_.add_error("run does not end");
-        synchronous_program::end();
+        close_as_planned();
     }
 
   private:

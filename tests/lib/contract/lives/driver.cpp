@@ -10,6 +10,7 @@
 #include "blocking_programs.hpp"
 #include "ledger.hpp"
 #include "loop_program.hpp"
+#include "pool_program.hpp"
 #include "rules.hpp"
 #include "surroundings.hpp"
 #include "wiretap.hpp"
@@ -384,6 +385,8 @@ void run_in_api(const plan& life, const client_options& options, surroundings& o
         return run_as<channel_program>(life, options, others, log);
     case api::blocking_run:
         return run_as<blocking_run_program>(life, options, others, log);
+    case api::pool:
+        return run_as<pool_program>(life, options, others, log);
     }
 }
 

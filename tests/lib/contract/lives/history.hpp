@@ -38,11 +38,13 @@ struct event {
     bool is_redelivered = false;
     delivery_id id{};
     bool is_from_get = false;
-    bool is_in_batch = false; ///< of more than one delivery
-    int attempt = 1; ///< how often the program has got this delivery alone, or else in a batch
+    std::size_t batch_size = 1;
+    int attempt = 1;      ///< how often the program has got this delivery in a batch of this size
+    bool is_half = false; ///< it has been in a larger batch
     bool is_permanent = false; ///< the exception is a `permanent_error`
     std::chrono::steady_clock::time_point time{};
 
+    bool is_in_batch() const { return batch_size > 1; }
     /// True if the program's handler, or its loop over `next`, has got a message.
     bool is_call() const {
         return kind == event_kind::retried || (kind == event_kind::delivered && !is_from_get);
@@ -101,8 +103,9 @@ class journal {
             return entry;
         if (entry.kind == event_kind::delivered) {
             auto& counts = call_counts_[{entry.id.channel.epoch, entry.id.delivery_tag}];
-            entry.attempt = ++(entry.is_in_batch ? counts.in_batch : counts.alone);
-            if (counts.in_batch + counts.alone > 1)
+            entry.attempt = ++counts[entry.batch_size];
+            entry.is_half = counts.size() > 1;
+            if (entry.is_half || entry.attempt > 1)
                 entry.kind = event_kind::retried;
         }
         if (entry.kind == event_kind::delivered || entry.kind == event_kind::read)
@@ -130,10 +133,7 @@ class journal {
     }
 
   private:
-    struct call_count {
-        int in_batch = 0;
-        int alone = 0;
-    };
+    using call_count = std::map<std::size_t, int>; ///< by the size of the batch
 
     std::mutex mutex_;
     history history_;
@@ -147,10 +147,10 @@ class journal {
 using receipt = event;
 
 inline receipt record_arrival(journal& log, event_kind kind, const delivery& message,
-                              bool is_from_get = false, bool is_in_batch = false) {
+                              bool is_from_get = false, std::size_t batch_size = 1) {
     return log.add({kind, std::stoi(std::string{message.body()}),
                     static_cast<int>(message.delivery_count()), message.redelivered(), message.id(),
-                    is_from_get, is_in_batch});
+                    is_from_get, batch_size});
 }
 
 } // namespace taskwire::test::lives

@@ -388,6 +388,20 @@ void make_persistent_failure(dice& random, plan& life) {
     add_random_steps(random, life, random.between(0, 1));
 }
 
+/// The handler's own nacks race with the acknowledgements of `run`, and with the end.
+void make_own_settlements(dice& random, plan& life) {
+    life.queue = {.kind = random.chance(50) ? queue_kind::quorum : queue_kind::classic,
+                  .is_declared = life.queue.is_declared,
+                  .backlog = random.between(200, 500)};
+    choose_api(random, life, api::run);
+    life.interface = api::pool;
+    life.awaits_own_settlement = random.chance(25);
+    life.consumer.prefetch_count = static_cast<std::uint16_t>(random.between(8, 32));
+    life.handler.concurrency = 4;
+    life.steps = {{operation::work, random.between(20, 200)}};
+    life.reads_counters = false;
+}
+
 /// The broker passes all settlements on at the commit, long after the program has sent them.
 void make_slow_transaction(dice& random, plan& life) {
     const int count = random.between(40, 100);
@@ -444,6 +458,8 @@ plan draw_plan(std::uint64_t seed) {
         make_dead_letters(random, life);
     else if (seed % 12 == 10)
         make_persistent_failure(random, life);
+    else if (seed % 24 == 11)
+        make_own_settlements(random, life);
     else if (life.is_transactional && random.chance(30))
         make_slow_transaction(random, life);
     else

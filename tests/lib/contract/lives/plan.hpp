@@ -21,6 +21,7 @@ enum class api {
     loop,         ///< `loop_client::consume`
     channel,      ///< basic.get on a plain `channel`
     blocking_run, ///< `blocking::consumer::run`, on `concurrency` threads
+    pool,         ///< `consumer::run` on a thread pool, whose handler requeues messages itself
 };
 
 enum class queue_kind { classic, quorum, stream };
@@ -127,6 +128,7 @@ struct plan {
     run_options handler{};
     std::optional<batch_options> batching{};   ///< if set, `run` is `run_batches`
     std::chrono::milliseconds handler_time{0}; ///< of each call by `run`
+    bool awaits_own_settlement = false;
     opt_out saving = opt_out::none;
     bool merges_acks = true;
     bool is_transactional = false;
@@ -136,7 +138,9 @@ struct plan {
     ending end = ending::close_client;
 
     /// True if the library settles the deliveries.
-    bool is_run() const { return interface == api::run || interface == api::blocking_run; }
+    bool is_run() const {
+        return interface == api::run || interface == api::blocking_run || interface == api::pool;
+    }
     /// True if a crash or the network cuts its connections.
     bool is_cut() const { return end == ending::crash || count({operation::disconnect}) != 0; }
     /// Other lives connect directly, because a proxy changes the timing.

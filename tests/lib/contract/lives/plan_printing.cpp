@@ -33,10 +33,11 @@ void print_queue(std::ostream& output, const queue_plan& queue) {
 }
 
 void print_program(std::ostream& output, const plan& life) {
-    output << name_in({"asio", "run", "blocking", "loop", "channel", "blocking run"},
+    output << name_in({"asio", "run", "blocking", "loop", "channel", "blocking run", "pool"},
                       life.interface)
            << name_in({"", ", the consumer does not save", ", the client does not save"},
                       life.saving)
+           << (life.awaits_own_settlement ? ", it awaits its own nack" : "")
            << (life.merges_acks ? "" : ", no merge_acks")
            << (life.is_transactional ? ", transactional" : "");
     if (life.interface != api::channel)

@@ -22,7 +22,7 @@ inline std::vector<receipt> record_call(journal& log, std::span<const delivery> 
     std::vector<receipt> arrivals;
     for (const auto& message : batch)
         arrivals.push_back(record_arrival(log, event_kind::delivered, message,
-                                          /*is_from_get=*/false, batch.size() > 1));
+                                          /*is_from_get=*/false, batch.size()));
     return arrivals;
 }
 

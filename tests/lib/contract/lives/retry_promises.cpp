@@ -19,15 +19,16 @@ bool is_arrival(const event& entry) {
 }
 
 bool splits_batch(const event& exception) {
-    return exception.is_permanent || exception.is_redelivered || exception.attempt == 3;
+    return exception.is_half || exception.is_permanent || exception.is_redelivered ||
+           exception.attempt == 3;
 }
 
 /// The least multiple of `requeue_pause`. Only retries in place count, because the grown pause of a
 /// requeue includes its time in the prefetch. A consumer timeout shortens any grown pause. The
-/// messages of a batch that is split are tried at once.
+/// halves of a batch are tried at once.
 int pause_factor(const plan& life, const event& exception) {
     constexpr std::array factors{1, 1, 1, 1, 1, 8, 16, 32, 50};
-    if (exception.is_in_batch)
+    if (exception.is_in_batch())
         return splits_batch(exception) ? 0 : 1;
     if (life.queue.timeout != timeout_source::none)
         return 1;
@@ -102,13 +103,19 @@ std::optional<finding> batches_follow_the_options(const plan& life, const histor
     for (const auto& entry : past.events) {
         if (entry.kind == event_kind::thrown)
             exceptions[entry.message] = entry;
+        if (entry.is_call() && entry.is_in_batch() && entry.is_redelivered &&
+            entry.delivery_count >= 2 && !life.queue.source_limit)
+            wrong.push_back(entry.message);
         if (entry.kind == event_kind::retried) {
             const event& exception = exceptions.at(entry.message);
-            if (entry.is_in_batch != (exception.is_in_batch && !splits_batch(exception)))
+            const auto size = exception.batch_size;
+            if (exception.is_in_batch() && splits_batch(exception)
+                    ? entry.batch_size != size / 2 && entry.batch_size != (size + 1) / 2
+                    : entry.batch_size != size)
                 wrong.push_back(entry.message);
         }
     }
-    return finding{"a failed batch is retried twice, or split at once if it must be",
+    return finding{"a failed batch is retried twice, or halved at once if it must be",
                    list_of("retried otherwise", wrong)};
 }
 

@@ -73,7 +73,7 @@ int rules::attempts_max() const {
 }
 
 fate rules::fate_after(const event& exception) const {
-    if (exception.is_in_batch)
+    if (exception.is_in_batch())
         return fate::retried;
     if (exception.is_permanent || (attempts_max() != 0 && exception.attempt >= attempts_max())) {
         if (life_.queue.kind == queue_kind::stream)

@@ -1,0 +1,174 @@
+#pragma once
+
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include <asio/steady_timer.hpp>
+
+#include <taskwire/detail/async/loops.hpp>
+#include <taskwire/detail/async/waiters.hpp>
+#include <taskwire/detail/broker/delivery_order.hpp>
+#include <taskwire/detail/publishing/flush_timer.hpp>
+#include <taskwire/detail/saving/limit_watch.hpp>
+#include <taskwire/settle_result.hpp>
+
+namespace taskwire::detail {
+
+class failed_queue_writer;
+
+/// Method: ack, nack or reject.
+template <class Method>
+bool requeues(const Method& settlement) {
+    if constexpr (requires { settlement.requeue; })
+        return settlement.requeue;
+    else
+        return false;
+}
+
+/// Saves deliveries in `QUEUE.failed`: those that the delivery limit would discard, and those that
+/// `run` has given up. A consumer, or a client for the basic.get of one queue, creates it at the
+/// first such delivery.
+///
+/// The original is settled only after the copy's confirm. One that the limit threatens is then
+/// requeued, so that the broker applies whatever limit and dead-letter policy the queue has.
+/// *Thread safety*: only on the strand.
+class delivery_saver : public std::enable_shared_from_this<delivery_saver> {
+  public:
+    /// The callbacks of the consumer or client that owns it.
+    struct owner {
+        /// A delivery goes to the program after all.
+        std::function<void(delivery&&)> hand_over;
+        /// While this is true, the program gets no delivery: its crash would lose one that is being
+        /// saved.
+        std::function<void(bool)> set_holding;
+        /// Copies are late, and their deliveries should not use up the prefetch.
+        std::function<void()> on_overdue = [] {};
+        /// May the broker be sending further deliveries?
+        std::function<bool()> expects_deliveries = [] { return false; };
+    };
+
+    static std::shared_ptr<delivery_saver> make(completion_queue& queue, std::string queue_name,
+                                                owner callbacks);
+    delivery_saver(completion_queue& queue, std::string queue_name, owner callbacks);
+
+    /// Call it for each delivery that `limit_watch::is_near_limit`. True if the saver has taken the
+    /// message, which the program must then not get.
+    bool intercept(const std::shared_ptr<channel_core>& channel, delivery& message,
+                   const declared_queue& declared);
+    /// Copies a message that has failed for good, and then acknowledges it, unless `is_settled`.
+    void move_to_failed_queue(const std::shared_ptr<channel_core>& channel, delivery message,
+                              const std::string& cause, std::uint64_t attempt_count,
+                              bool is_settled, callback<const delivery&> on_refused);
+
+    void on_taken(delivery_id message);
+    /// Call it before the settlement of a single delivery. With a result, do not send that.
+    std::optional<settle_result> before_settlement(delivery_id message, bool is_requeue);
+    /// Saves the deliveries that the broker has taken back.
+    void on_interrupted();
+
+    bool is_empty() const { return entries_.empty(); }
+    /// The number of deliveries that only the saver may settle.
+    std::size_t copying_count() const { return copying_count_; }
+    /// Is the delivery one of those?
+    bool has_taken_over(delivery_id message) const;
+    /// The same, or it waits for the program to take it.
+    bool withholds(delivery_id message) const;
+    /// Would the delivery leave its queue at any requeue?
+    bool cannot_requeue(delivery_id message) const;
+    /// A message on its last attempt could not be saved, so the close must not count an attempt.
+    bool needs_free_requeue() const { return needs_free_requeue_; }
+
+    /// The broker takes back a delivery that crosses a cancel or a close, and so discards a dead
+    /// letter. If one may be on its way, this returns true, and calls back a little later.
+    bool await_deliveries(callback<> done);
+    /// Call it after each delivery.
+    void on_delivery();
+
+    /// Like `flush`, for the owner's close.
+    void close(operation_id operation, close_callback done);
+    bool cancel(operation_id operation) { return close_waiters_.cancel(operation); }
+    /// See `pending_copies`.
+    void flush(callback<> done);
+    void give_up();
+
+  private:
+    friend class loops<delivery_saver>;
+
+    enum class state : std::uint8_t {
+        unseen,  ///< it waits for the program
+        seen,    ///< the program has it
+        probing, ///< its copy waits for the queue's type
+        copying,
+        left_to_close,
+    };
+    struct entry {
+        std::shared_ptr<const delivery> message;
+        std::shared_ptr<channel_core> channel;
+        limit_risk risk = limit_risk::none;
+        state step = state::unseen;
+        bool is_given_up = false; ///< by `run`
+        bool is_requeued = false; ///< by the program
+        bool is_settled = false;  ///< with `no_ack`
+        std::string error{};
+        std::uint64_t attempt_count = 0;
+        callback<const delivery&> on_refused{};
+
+        bool is_being_saved() const { return step == state::probing || step == state::copying; }
+        bool is_with_owner() const { return step == state::unseen || step == state::seen; }
+        bool is_stale() const;
+        bool has_free_requeue() const;
+    };
+    using entry_map = std::map<delivery_id, entry, delivery_order>;
+
+    // delivery_saver.cpp
+    void save(entry& original);
+    void probe_queue_type(session& connection);
+    void on_probed(const failure& answer);
+    void write_copy(entry& original);
+    void on_confirmed(entry& original);
+    void on_refused(entry& original, const failure& fault);
+    void end_saving(entry& original, state next);
+    void forget(const entry& original);
+    void update_hold();
+    void watch_copies();
+    void report_refusal(const failure& fault, bool may_be_lost);
+    void report(log_level level, const std::string& text) const;
+
+    // delivery_saver_closing.cpp
+    void end_delivery_wait();
+    void continue_closing();
+    void abandon();
+
+    std::shared_ptr<completion_queue> queue_;
+    std::string queue_name_;
+    owner owner_;
+    std::shared_ptr<failed_queue_writer> writer_;
+    limit_watch limit_;
+    entry_map entries_;
+    std::size_t copying_count_ = 0;
+    std::size_t holding_count_ = 0; ///< of those, the ones that a crash would lose
+    asio::steady_timer overdue_timer_;
+    bool is_overdue_ = false;
+    bool is_holding_ = false;
+    bool is_probing_ = false;
+    bool needs_free_requeue_ = false;
+    std::string last_refusal_; ///< so that a repeated one is reported once
+
+    bool has_seen_dead_letter_ = false;
+    time_point active_at_{}; ///< the last delivery or settlement
+    asio::steady_timer delivery_timer_;
+    std::vector<callback<>> delivery_waiters_;
+    bool is_delivery_wait_over_ = false; ///< while they are called
+
+    bool is_closing_ = false;
+    flush_timer flush_;
+    waiters<> close_waiters_;
+    asio::steady_timer lifetime_; ///< never expires; holds `loops_` while there are waiters
+    loops<delivery_saver> loops_;
+};
+
+} // namespace taskwire::detail

@@ -1,0 +1,100 @@
+#pragma once
+
+#include <deque>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include <asio/steady_timer.hpp>
+
+#include <taskwire/detail/async/completion_queue.hpp>
+#include <taskwire/detail/async/completions.hpp>
+#include <taskwire/detail/async/pending_copies.hpp>
+#include <taskwire/detail/task_format/message_id.hpp>
+#include <taskwire/detail/task_format/task_copy.hpp>
+#include <taskwire/proto/growing_pause.hpp>
+#include <taskwire/publish_outcome.hpp>
+
+namespace taskwire::detail {
+
+class delivery_saver;
+
+/// A message for the failed queue of the queue that has delivered it.
+struct failed_message {
+    std::shared_ptr<const delivery> message;
+    std::string queue;
+    std::string error; ///< one line; its first word is the reason
+    std::uint64_t attempt_count = 1;
+    std::shared_ptr<session> origin; ///< the connection that has delivered it
+};
+
+/// Publishes copies to `QUEUE.failed` as the worker does, for all consumers of a client or of a
+/// plain connection. It uses an existing failed queue as it is, and otherwise declares it.
+///
+/// A client's copies take a second connection, because a resource alarm blocks a connection that
+/// publishes, and its acknowledgements with it. That connection exists only while it is needed. If
+/// there can be none, the copies take the connection of their delivery.
+/// *Lifetimes*: kept alive by its users, and by its timer while it has a connection.
+/// *Thread safety*: only on the strand.
+class failed_queue_writer final : public pending_copies,
+                                  public std::enable_shared_from_this<failed_queue_writer> {
+  public:
+    /// The one writer of all that share this queue.
+    static std::shared_ptr<failed_queue_writer> shared_by(completion_queue& queue);
+    explicit failed_queue_writer(completion_queue& queue);
+
+    /// `flush` and `give_up` begin with the users.
+    void add_user(std::weak_ptr<delivery_saver> user);
+    /// Calls back, outside of any transition, when the copy is confirmed or cannot be made.
+    void write(failed_message original, close_callback done);
+
+  private:
+    struct job {
+        failed_message original;
+        close_callback done;
+        time_point deadline;
+        std::optional<task_format::task_copy> copy{};
+        unsigned retry_count = 0;
+    };
+    struct refusal {
+        failure fault;
+        time_point expires_at;
+    };
+    using job_ptr = std::shared_ptr<job>;
+
+    template <class Function>
+    auto on_step_end(const Function& next);
+    void advance();
+    void connect();
+    void on_connect_failed(const failure& fault);
+    void check_failed_queue(const std::string& queue);
+    void declare_failed_queue(const std::string& queue);
+    void open_publisher_for(const std::string& queue);
+    void on_step_failed(const failure& fault);
+    void publish(publisher_core& publisher, const job_ptr& next);
+    void on_outcome(const job_ptr& sent, const publish_outcome& outcome);
+    void finish(const job_ptr& ended, const failure& fault);
+    void finish_first(const failure& fault);
+    void flush_and_disconnect(callback<> done);
+    void give_up_and_disconnect();
+    void disconnect(callback<> done);
+    void disconnect_when_idle();
+
+    std::shared_ptr<completion_queue> queue_;
+    std::vector<std::weak_ptr<delivery_saver>> users_;
+    std::shared_ptr<session> session_;
+    bool owns_session_ = false;
+    std::map<std::string, std::shared_ptr<publisher_core>> publishers_; ///< by source queue
+    std::map<std::string, refusal> refusals_; ///< the last one of each source queue
+    std::deque<job_ptr> waiting_;
+    std::size_t unconfirmed_count_ = 0;
+    bool is_preparing_ = false; ///< a connection or a publisher for the first waiting job
+    bool has_ended_ = false;
+    asio::steady_timer timer_; ///< until the next attempt to connect, or the next idle check
+    proto::growing_pause pause_{std::chrono::milliseconds{100}, std::chrono::seconds{5}};
+    task_format::uuid_source uuids_;
+};
+
+} // namespace taskwire::detail
