@@ -1,6 +1,10 @@
 # Real machines against a model broker in virtual time. Some seeds are fixed, so that every machine
 # judges a change by the same ones; others are fresh, so that all runs together cover more.
 
+if(TARGET taskwire_client)
+    add_subdirectory(handlers)
+endif()
+
 # Assertions are on here in every build type. Each program compiles the machines' sources, too, so
 # that no inline function exists in two forms. -Og compiles as fast as -O0, and runs much faster.
 add_compile_options(-UNDEBUG $<$<CONFIG:Debug>:-Og>)
