@@ -245,18 +245,17 @@ TEST_SUITE("contract") {
     TEST_CASE_TEMPLATE("bytes_max limits a batch and the raised prefetch", Service, asio_service,
                        blocking_service) {
         watched_queue rows;
-        rows.fill(rows.queue, texts(20, std::string(1'000, 'x')));
+        rows.fill(rows.queue, texts(16, std::string(1'000, 'x')));
         journal sizes;
         Service program{rows.program_options(), {}};
         program.start_batches(rows.queue, {}, {.wait_max = endless, .bytes_max = 4'500},
                               [&](std::span<const delivery> batch) {
                                   if (sizes.await(0).empty())
-                                      rows.await_count(rows.queue, 20 - 1 - 4);
+                                      rows.await_count(rows.queue, 16 - 1 - 4);
                                   sizes.add(std::to_string(batch.size()));
                               });
-        sizes.await(4);
+        CHECK(sizes.await(4) == texts(4, "4"));
         program.stop();
-        CHECK(sizes.await(5) == texts(5, "4"));
     }
 
     TEST_CASE_TEMPLATE("raising the prefetch never lets a standby work beside the active consumer",

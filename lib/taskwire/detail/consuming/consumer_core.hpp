@@ -174,8 +174,7 @@ class consumer_core : public std::enable_shared_from_this<consumer_core> {
     bool is_subscribed_as(std::string_view tag) const {
         return tag == consumer_tag_ || (keeps_replaced_ && tag == replaced_tag_);
     }
-    /// Subscribes again if it may, so that the deliveries in hand do not count against the
-    /// prefetch.
+    /// If it may, subscribes again, so that deliveries in hand do not count against the prefetch.
     void renew_prefetch();
     /// Does the broker send so many deliveries without an acknowledgement?
     bool prefetches(std::uint16_t count) const;

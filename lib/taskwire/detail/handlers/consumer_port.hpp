@@ -23,8 +23,7 @@ struct consumer_status {
 };
 
 /// All that a `handler_machine` can ask and do. `handler_driver` connects it to a consumer, and the
-/// simulation to a model. An action may report unstarted calls, and gives the machine no other
-/// input.
+/// simulation to a model. The only input that an action may give the machine is an unstarted call.
 struct consumer_port {
     // Questions
     std::function<time_point()> now;

@@ -203,8 +203,7 @@ void handler_driver::on_event(consumer_event event) {
     });
 }
 
-/// A later deadline leaves the timer running, so a batch that fills up in time costs no system
-/// call.
+/// A later deadline leaves the timer running, which saves a system call for each batch.
 void handler_driver::arm_timer() {
     const auto deadline = machine_.deadline();
     if (deadline >= timer_deadline_ && (timer_deadline_ == never || !consumer_->has_ended()))
