@@ -63,9 +63,10 @@ set(client_sources
     taskwire/detail/recovery/restoration_members.cpp
     taskwire/detail/recovery/restoration_topology.cpp
     taskwire/detail/rpc/rpc_core.cpp
+    taskwire/detail/saving/copy_writer.cpp
     taskwire/detail/saving/delivery_saver.cpp
     taskwire/detail/saving/delivery_saver_closing.cpp
-    taskwire/detail/saving/failed_queue_writer.cpp
+    taskwire/detail/saving/delivery_saver_delays.cpp
     taskwire/detail/saving/limit_watch.cpp
     taskwire/detail/session/channel_core.cpp
     taskwire/detail/session/connection_core.cpp
@@ -91,6 +92,7 @@ set(task_format_sources
     taskwire/detail/task_format/queue_plan.cpp
     taskwire/detail/task_format/reply.cpp
     taskwire/detail/task_format/task_copy.cpp
+    taskwire/detail/task_format/task_delay.cpp
 )
 set(blocking_sources
     taskwire/blocking.cpp

@@ -165,9 +165,15 @@ struct client::state : detail::blocking_owner, std::enable_shared_from_this<stat
                                                Finish finish = {}) {
         blocking_call call{self, within};
         decltype(Member::held) opened;
-        call.demand(
-            awaited, self->core(), std::bind_front(open, std::ref(self->core())),
-            [&](const auto& core) { opened = detail::handle{finish(core), self->held.guard()}; });
+        try {
+            call.demand(awaited, self->core(), std::bind_front(open, std::ref(self->core())),
+                        [&](const auto& core) {
+                            opened = detail::handle{finish(core), self->held.guard()};
+                        });
+        } catch (const error&) {
+            if (!opened) // else the timeout has only ended a consumer's wait for copies
+                throw;
+        }
         return make_blocking_state<Member>(std::move(self), std::move(opened));
     }
 

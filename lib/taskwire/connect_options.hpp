@@ -92,6 +92,8 @@ class connect_options {
     /// False turns `consumer_options::save_at_delivery_limit` off for all consumers, and for a
     /// client's basic.get.
     bool save_at_delivery_limit = true;
+    /// False turns `consumer_options::postpone_early_tasks` off for all consumers.
+    bool postpone_early_tasks = true;
 };
 
 } // namespace taskwire

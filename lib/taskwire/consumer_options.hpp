@@ -104,10 +104,17 @@ struct consumer_options {
     /// messages. They count against the prefetch, so make that twice the number of concurrent
     /// handlers. It has no effect without `connect_options::merge_acks`.
     std::chrono::milliseconds ack_delay{0};
-    /// Before the default delivery limit of a quorum queue can discard a message, the consumer
-    /// saves a copy in the queue `QUEUE.failed`. It does not if the client has declared
+    /// RabbitMQ 4 discards a message of a quorum queue after 20 requeues. So after 15, the consumer
+    /// copies it to the failed queue, and then rejects it. It does not if the client has declared
     /// x-delivery-limit or x-dead-letter-exchange. Turn it off if a policy sets one of them.
     bool save_at_delivery_limit = true;
+    /// The queue for those copies, and for messages that `run` gives up; empty is `QUEUE.failed`.
+    /// With a name, a temporary queue or one with a dead-letter exchange also gives up to it.
+    text_view failed_queue{};
+    /// A task that arrives before its `task_options::delay` is over goes back to a retry queue.
+    /// This does not apply to a stream, `no_ack`, `on_demand`, or an exclusive or auto-delete
+    /// queue.
+    bool postpone_early_tasks = true;
 };
 
 } // namespace taskwire

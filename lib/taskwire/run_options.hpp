@@ -49,8 +49,8 @@ struct run_options {
     std::uint16_t concurrency = 1;
     taskwire::on_throw on_throw = taskwire::on_throw::requeue;
     /// The shortest pause before a retry. It takes a handler's place meanwhile, unless the delivery
-    /// is deferred. After a message's fifth attempt, on a quorum queue or in place, the pause grows
-    /// to at least 8, 16, 32 and 50 s; if this is below one second, in proportion.
+    /// is deferred. After a message's third attempt, on a quorum queue or in place, the pause grows
+    /// to at least 8, 25 and 50 s; if this is below one second, in proportion.
     std::chrono::milliseconds requeue_pause{1'000};
     /// So long after `drain` the channel closes, and all that is unfinished is delivered again.
     std::chrono::milliseconds drain_timeout{30'000};
@@ -60,8 +60,8 @@ struct run_options {
     /// client has declared x-single-active-consumer.
     std::size_t deferred_count_max = 1'000;
     /// The calls of the handler for one message, which is then retried in place; 0 is no limit.
-    /// After the last one, the message moves to the queue `QUEUE.failed`. It is rejected instead
-    /// with `on_throw::reject`, a declared x-dead-letter-exchange or a temporary queue, and
+    /// After the last one, the message moves to `consumer_options::failed_queue`. It is rejected
+    /// instead with `on_throw::reject`, a declared x-dead-letter-exchange or a temporary queue, and
     /// skipped in a stream.
     std::uint32_t attempts_max = 0;
 };

@@ -71,7 +71,8 @@ class broker {
     ~broker();
 
     /// Options for any client: they lead to this broker, and reconnect within milliseconds.
-    /// `merge_acks` is off, so that the frames do not depend on timing.
+    /// `merge_acks` is off, so that the frames do not depend on timing. So is
+    /// `postpone_early_tasks`, because `advance_time` does not move a client's clock.
     [[nodiscard]] client_options options() const;
     /// Throws, once, if a client has used a feature that is not implemented. All calls that fill,
     /// inspect, wait for or disturb the broker check this first.

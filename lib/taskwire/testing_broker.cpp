@@ -72,6 +72,7 @@ client_options broker::options() const {
     result.connect.endpoints = {endpoint{.host = "test-broker.invalid"}};
     result.connect.dial = model::dial_in_memory(server_);
     result.connect.merge_acks = false;
+    result.connect.postpone_early_tasks = false; // a client's clock ignores `advance_time`
     result.recovery.pause_first = std::chrono::milliseconds{1};
     result.recovery.pause_max = std::chrono::milliseconds{10};
     result.recovery.retry_refused_for = std::chrono::seconds{1};

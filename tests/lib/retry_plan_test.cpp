@@ -20,13 +20,13 @@ duration pause_after(int failure_count, const run_options& options = {},
     return detail::earliest_requeue(options, message, limits, now) - now;
 }
 
-TEST_CASE("with default options, twenty requeues take over ten minutes") {
+TEST_CASE("with default options, the fifteen attempts of a message span eight minutes") {
     duration total{0};
-    for (int count = 0; count < 20; ++count) {
+    for (int count = 0; count < 14; ++count) {
         total += pause_after(count);
-        CHECK((pause_after(count) == 1s) == (count < 5));
+        CHECK((pause_after(count) == 1s) == (count < 3));
     }
-    CHECK(total > 10min);
+    CHECK(total >= 8min);
     CHECK(pause_after(1'000'000) < 1min);
 }
 
@@ -50,7 +50,7 @@ TEST_CASE("the pause grows only where a limit counts, and within a timeout") {
 
 TEST_CASE("the handler's time counts against a grown pause, but not against requeue_pause") {
     CHECK(pause_after(10, {}, "x-delivery-count", {}, 12s) == 38s);
-    CHECK(pause_after(5, {}, "x-delivery-count", {}, 12s) == 8s);
+    CHECK(pause_after(3, {}, "x-delivery-count", {}, 12s) == 8s);
     CHECK(pause_after(10, {}, "x-delivery-count", {.consumer_timeout = 30s}, 12s) == 3s);
     CHECK(pause_after(10, {}, "x-delivery-count", {}, 5min) == 1s);
     CHECK(pause_after(0, {.requeue_pause = 1min}, "", {.consumer_timeout = 30s}, 12s) == 1min);
@@ -103,6 +103,8 @@ TEST_CASE("a message that is given up goes where somebody can find it") {
         CHECK(last_action({.is_no_ack = true, .declared = dead_lettering}) ==
               failure_action::move_to_failed_queue);
         CHECK(last_action({.is_temporary_queue = true}) == failure_action::reject);
+        CHECK(last_action({.is_temporary_queue = true, .names_failed_queue = true}) ==
+              failure_action::move_to_failed_queue);
         CHECK(last_action({.is_stream = true}) == failure_action::skip);
     }
 }

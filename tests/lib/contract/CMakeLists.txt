@@ -3,10 +3,10 @@ if(NOT TARGET taskwire_testing)
     return()
 endif()
 
-add_executable(contract_test batching_test.cpp closing_test.cpp flushing_test.cpp healing_test.cpp
-    in_place_test.cpp large_bodies_test.cpp observing_test.cpp ordering_test.cpp protecting_test.cpp
-    retrying_test.cpp saving_test.cpp settling_test.cpp status_test.cpp timeouts_test.cpp
-    unread_test.cpp)
+add_executable(contract_test batching_test.cpp closing_test.cpp delaying_test.cpp flushing_test.cpp
+    healing_test.cpp in_place_test.cpp large_bodies_test.cpp observing_test.cpp ordering_test.cpp
+    prefetching_test.cpp protecting_test.cpp retrying_test.cpp saving_test.cpp settling_test.cpp
+    status_test.cpp timeouts_test.cpp unread_test.cpp)
 target_link_libraries(contract_test PRIVATE taskwire::testing taskwire_test_main)
 foreach(api IN ITEMS asio blocking loop)
     set(cases --test-case=*<${api}>)

@@ -16,13 +16,15 @@ bool mentions(std::string_view text, std::string_view words) {
     return text.find(words) != std::string_view::npos;
 }
 
-/// A test broker whose queue "jobs" has the message "tired" on its last attempt.
+/// A test broker whose queue "jobs" has the message "tired" after so many requeues.
 struct tired_message_broker : testing::broker {
-    tired_message_broker() : broker(patience) {
+    explicit tired_message_broker(int requeue_count = 15) : broker(patience) {
         declare_queue("jobs", quorum_queue);
         fill("jobs", {"tired"});
-        const blocking::client client{options()};
-        for (int count = 0; count < 20; ++count)
+        auto unsaving = options();
+        unsaving.connect.save_at_delivery_limit = false;
+        const blocking::client client{unsaving};
+        for (int count = 0; count < requeue_count; ++count)
             client.reject(client.request(spec::basic::get{"jobs"}).message, /*requeue=*/true);
     }
     client_options silent_options() const {
@@ -33,13 +35,13 @@ struct tired_message_broker : testing::broker {
 };
 
 TEST_SUITE("contract") {
-    TEST_CASE_TEMPLATE("a message on its last attempt is saved, and the program never sees it", Api,
+    TEST_CASE_TEMPLATE("a message is saved after 15 requeues, and the program never sees it", Api,
                        asio_api, blocking_api, loop_api) {
         for (const bool fetches : {false, true}) {
             watched_queue jobs;
             if (!has_default_limit(jobs))
                 return;
-            jobs.fill_with_requeued(jobs.queue, {"twin", "twin", "twin"}, 20);
+            jobs.fill_with_requeued(jobs.queue, {"twin", "twin", "twin"}, 15);
             jobs.fill(jobs.queue, {"fresh"});
             Api program{jobs.program_options()};
             if (!fetches)
@@ -54,7 +56,7 @@ TEST_SUITE("contract") {
             const auto copy = jobs.client.request(spec::basic::get{jobs.failed}).message;
             CHECK(copy.body() == "twin");
             CHECK(copy.properties().message_id == "id");
-            CHECK(copy.headers().get<std::string_view>("task-error") == "limit: requeued 20 times");
+            CHECK(copy.headers().get<std::string_view>("task-error") == "limit: requeued 15 times");
             CHECK(copy.headers().get<std::string_view>("task-queue") == jobs.queue);
             CHECK(copy.delivery_count() == 0);
             CHECK(jobs.count_of(jobs.queue) == 0);
@@ -76,28 +78,102 @@ TEST_SUITE("contract") {
             program.close();
             CHECK_FALSE(jobs.has_failed_queue());
         };
-        check_handed_over(19, {}, true, true);
+        check_handed_over(14, {}, true, true);
         check_handed_over(20, {}, false, true);
         check_handed_over(20, {}, true, false);
         check_handed_over(20, {{"x-delivery-limit", 20}}, true, true);
         check_handed_over(20, {{"x-dead-letter-exchange", "amq.fanout"}}, true, true);
     }
 
-    TEST_CASE_TEMPLATE("a higher limit that the client does not know costs one copy", Api, asio_api,
+    TEST_CASE_TEMPLATE("a higher limit that the client does not know is cut short", Api, asio_api,
                        blocking_api, loop_api) {
         watched_queue jobs{{{"x-queue-type", "quorum"}, {"x-delivery-limit", 100}}};
         if (!has_default_limit(jobs))
             return;
-        jobs.fill_with_requeued(jobs.queue, {"job"}, 20);
+        jobs.fill_with_requeued(jobs.queue, {"job"}, 25);
         Api program{jobs.program_options()};
         program.consume(jobs.queue, {});
-        for (const std::uint64_t count : {21U, 22U, 23U}) {
-            const auto job = next_of(program);
-            CHECK(job.delivery_count() == count);
-            program.reject(job, /*requeue=*/true);
-        }
+        jobs.await_count(jobs.failed, 1);
         program.close();
-        CHECK(jobs.count_of(jobs.failed) == 1);
+        CHECK(jobs.drain(jobs.queue).empty());
+    }
+
+    TEST_CASE_TEMPLATE("a saved message is still dead-lettered, and its next consumer gets it", Api,
+                       asio_api, blocking_api, loop_api) {
+        watched_queue dead;
+        if (!has_default_limit(dead))
+            return;
+        const auto source = dead.new_queue({{"x-queue-type", "quorum"},
+                                            {"x-dead-letter-exchange", ""},
+                                            {"x-dead-letter-routing-key", dead.queue}});
+        const auto failed = dead.declared.emplace_back(dead.new_name());
+        dead.fill_with_requeued(source, {"job"}, 15);
+        Api saving{dead.program_options()};
+        saving.consume(source, {.failed_queue = failed});
+        Api program{dead.program_options()};
+        program.consume(dead.queue, {});
+        const auto letter = next_of(program);
+        CHECK(letter.body() == "job");
+        CHECK(dead.drain(failed) == texts{"job"});
+
+        program.reject(letter, /*requeue=*/true);
+        for (int count = dead.broker.is_at_least_4_3() ? 17 : 1; count < 18; ++count)
+            program.reject(next_of(program), /*requeue=*/true);
+        CHECK(dead.take_all(dead.failed, 1) == texts{"job"});
+    }
+
+    TEST_CASE("a message in a retry loop of dead-letter exchanges is not saved <blocking>") {
+        watched_queue jobs;
+        if (!has_default_limit(jobs))
+            return;
+        const auto queue = jobs.declared.emplace_back(jobs.new_name());
+        jobs.failed = jobs.declared.emplace_back(queue + ".failed");
+        const table loop{{"x-queue-type", "quorum"},
+                         {"x-dead-letter-exchange", ""},
+                         {"x-dead-letter-routing-key", queue}};
+        jobs.client.request(spec::queue::declare{.queue = queue, .arguments = loop});
+        jobs.fill(queue, {"job"});
+        const blocking::client client{jobs.program_options()};
+        const auto source = client.open_consumer(queue);
+        for (int round = 0; round < 25; ++round)
+            source.reject(take(source), /*requeue=*/false);
+        source.ack(take(source));
+        client.close();
+        CHECK_FALSE(jobs.has_failed_queue());
+    }
+
+    TEST_CASE("a stale count neither saves its message nor ends the saving <blocking>") {
+        watched_queue jobs;
+        if (!has_default_limit(jobs))
+            return;
+        jobs.fill(jobs.queue, {"moved"}, {.headers = table{{"x-delivery-count", 21}}});
+        const blocking::client client{jobs.program_options()};
+        const auto source = client.open_consumer(jobs.queue);
+        source.nack(take(source), /*requeue=*/true);
+        for (int count = jobs.broker.is_at_least_4_3() ? 0 : 1; count < 14; ++count)
+            source.reject(take(source), /*requeue=*/true);
+        CHECK_FALSE(jobs.has_failed_queue());
+        source.reject(take(source), /*requeue=*/true);
+        CHECK(jobs.take_all(jobs.failed, 1) == texts{"moved"});
+    }
+
+    TEST_CASE("open_consumer returns when the first messages are saved <blocking>") {
+        watched_queue jobs;
+        if (!has_default_limit(jobs))
+            return;
+        jobs.fill_with_requeued(jobs.queue, {"0", "1", "2"}, 15);
+        jobs.await_count(jobs.queue, 3);
+        const blocking::client client{jobs.program_options()};
+        const auto source = client.open_consumer(jobs.queue, {.prefetch_count = 3});
+        if (client.read_counters().delivered == 3) // a busy broker can answer before it delivers
+            CHECK(jobs.count_of(jobs.failed) == 3);
+    }
+
+    TEST_CASE("a failed queue cannot be the consumer's own") {
+        const tired_message_broker broker{0};
+        const blocking::client client{broker.options()};
+        CHECK_THROWS_WITH(static_cast<void>(client.open_consumer("jobs", {.failed_queue = "jobs"})),
+                          doctest::Contains{"must name another queue"});
     }
 
     TEST_CASE_TEMPLATE("a count that was copied into a classic queue does not loop", Api, asio_api,
@@ -114,11 +190,13 @@ TEST_SUITE("contract") {
             Api program{jobs.program_options()};
             program.consume(queue, {});
             program.reject(next_of(program), /*requeue=*/true);
-            const auto job = next_of(program);
-            CHECK(job.redelivered());
-            program.ack(job);
+            if (padding == 0 || jobs.broker.is_at_least_4_3()) {
+                program.ack(next_of(program));
+                CHECK(jobs.count_of(queue + ".failed") == 0);
+            } else {
+                jobs.await_count(queue + ".failed", 1);
+            }
             program.close();
-            CHECK(jobs.count_of(queue + ".failed") == (padding == 0 ? 0U : 1U));
             CHECK(jobs.count_of(queue) == 0);
         }
     }
@@ -208,7 +286,7 @@ TEST_SUITE("contract") {
         program.consume(jobs.queue, {});
         program.ack(next_of(program));
         jobs.fill(jobs.queue, {"job"});
-        for (int count = 0; count < 20; ++count)
+        for (int count = 0; count < 15; ++count)
             program.reject(next_of(program), /*requeue=*/true);
         CHECK(jobs.take_all(jobs.failed, 1) == texts{"job"});
         program.close();
@@ -264,21 +342,43 @@ TEST_SUITE("contract") {
         CHECK(broker.bodies("jobs.failed") == texts{"tired"});
     }
 
-    TEST_CASE("a consumer hands over nothing while a copy is on its way") {
+    TEST_CASE("no consumer of a client hands over anything while a copy is on its way") {
         tired_message_broker broker;
         broker.fill("jobs", {"fresh"});
+        broker.fill("mails", {"mail"});
         broker.block();
         const blocking::client client{broker.silent_options()};
-        const auto jobs = client.open_consumer("jobs", {.prefetch_count = 2});
+        const auto mails = client.open_consumer("mails");
+        const auto jobs = client.open_consumer("jobs", {.prefetch_count = 2}, 200ms);
         broker.wait_until([&] { return broker.stats("jobs").unacknowledged == 2; });
         CHECK_FALSE(jobs.next_within(100ms));
+        CHECK_FALSE(mails.next_within(0ms));
         broker.unblock();
+        CHECK(take(mails).body() == "mail");
         CHECK(take(jobs).body() == "fresh");
         CHECK(broker.bodies("jobs.failed") == texts{"tired"});
     }
 
+    TEST_CASE("from a count of 18 on, the hold outlasts its three seconds, and says so") {
+        tired_message_broker broker{18};
+        broker.fill("jobs", {"fresh"});
+        broker.block();
+        journal warnings;
+        auto options = broker.options();
+        options.connect.on_log = [&](log_level, std::string_view text, std::string_view) {
+            if (mentions(text, "not confirmed yet"))
+                warnings.add(text);
+        };
+        const blocking::client client{options};
+        const auto jobs = client.open_consumer("jobs", {.prefetch_count = 2});
+        CHECK(mentions(warnings.await(1).front(), "all consumers of this client wait"));
+        CHECK_FALSE(jobs.next_within(100ms));
+        broker.unblock();
+        CHECK(take(jobs).body() == "fresh");
+    }
+
     TEST_CASE("a close that cannot wait for a copy keeps the message in its queue") {
-        tired_message_broker broker;
+        tired_message_broker broker{20};
         broker.block();
         auto options = broker.silent_options();
         options.connect.flush_timeout = 50ms;
@@ -290,7 +390,7 @@ TEST_SUITE("contract") {
     }
 
     TEST_CASE("a copy outlasts a restart that discards its message") {
-        tired_message_broker broker;
+        tired_message_broker broker{20};
         broker.block();
         const blocking::client client{broker.silent_options()};
         const auto jobs = client.open_consumer("jobs");

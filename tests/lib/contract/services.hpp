@@ -4,7 +4,7 @@
 #include <future>
 #include <span>
 
-#include "ledger.hpp"
+#include "watched_queue.hpp"
 
 /// A program that leaves settling and retries to the library, in each of the three APIs. Its
 /// handler runs on another thread than the test, until `stop`.
@@ -12,6 +12,18 @@ namespace taskwire::test {
 
 using message_handler = std::function<void(const delivery&)>;
 using batch_handler = std::function<void(std::span<const delivery>)>;
+
+inline constexpr auto endless = std::chrono::milliseconds::max();
+
+/// A handler that records each batch as its bodies, such as "a b c".
+inline batch_handler recording(journal& calls) {
+    return [&calls](std::span<const delivery> batch) {
+        std::string bodies;
+        for (const auto& row : batch)
+            bodies.append(bodies.empty() ? "" : " ").append(row.body());
+        calls.add(bodies);
+    };
+}
 
 class asio_service {
   public:

@@ -2,9 +2,11 @@
 #include <algorithm>
 #include <deque>
 #include <map>
+#include <utility>
 #include <variant>
 
 #include <taskwire/detail/handlers/handler_machine.hpp>
+#include <taskwire/detail/saving/limit_watch.hpp>
 
 #include <simulation/world.hpp>
 
@@ -35,6 +37,11 @@ struct plan {
                        .failures_left = random.chance(10) ? static_cast<int>(random.below(8)) : 0,
                        .is_bad = random.chance(4),
                        .is_requeued_by_handler = has_own_requeues && random.chance(20)};
+        has_outage = options.attempts_max == 0 && loss_count == 0 && end_step == 0 &&
+                     !has_own_requeues && random.chance(50);
+        if (has_outage)
+            for (auto& message : backlog)
+                message = {.size = message.size};
         keeps_order =
             options.concurrency == 1 && options.deferred_count_max == 0 && !has_own_requeues;
     }
@@ -46,6 +53,7 @@ struct plan {
     std::uint64_t end_step; ///< 0: the program works until the queue is empty
     std::vector<message_record> backlog;
     bool keeps_order = false;
+    bool has_outage = false; ///< all calls of the first seven minutes fail, and no others
 };
 
 class program {
@@ -262,7 +270,10 @@ class program {
                 continue;
             }
             unsettled.push_back(&message);
-            if (record.is_bad || record.failures_left-- > 0)
+            check(!plan_.has_outage || std::cmp_less(record.return_count, detail::saving_count),
+                  "an outage of seven minutes moves no message to the failed queue");
+            if (record.is_bad || record.failures_left-- > 0 ||
+                (plan_.has_outage && consumer_.now < outage_end_))
                 thrown = {"", record.is_bad || (thrown && thrown->is_permanent)};
         }
         for (const auto* message : unsettled)
@@ -292,6 +303,7 @@ class program {
     plan plan_{random_};
     model_consumer consumer_{plan_.backlog, plan_.prefetch, plan_.options, plan_.batching};
     detail::handler_machine machine_{consumer_.port(), plan_.options};
+    time_point outage_end_ = consumer_.now + 7min;
     std::deque<handler_call> queued_;
     std::vector<delivery> lookahead_;
     std::vector<handler_call> running_;

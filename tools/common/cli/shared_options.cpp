@@ -290,6 +290,7 @@ connect_options resolve(const shared_options& options, const std::string& connec
     // Without a log the library would print advice for C++ programs; the tools have their own.
     result.on_log = [](log_level, std::string_view, std::string_view) {};
     result.save_at_delivery_limit = false; // the worker makes its own copies
+    result.postpone_early_tasks = false;
     apply_tls(options, result);
     return result;
 }

@@ -8,6 +8,7 @@
 #include <taskwire/detail/task_format/queue_plan.hpp>
 #include <taskwire/detail/task_format/reply.hpp>
 #include <taskwire/detail/task_format/task_copy.hpp>
+#include <taskwire/detail/task_format/task_delay.hpp>
 
 /// The part of the task format that the tools share with the library: names, queue arguments,
 /// delays, new tasks, copies and replies.

@@ -32,12 +32,6 @@ array_view array_in(table_view fields, std::string_view name) {
     return (found ? found->as_array() : std::nullopt).value_or(array_view(""));
 }
 
-/// The most recent dead-lettering, which the broker lists first.
-std::optional<table_view> last_death(table_view headers) {
-    const array_view deaths = array_in(headers, broker_headers::death);
-    return deaths.empty() ? std::nullopt : (*deaths.begin()).as_table();
-}
-
 std::optional<field_value> header_of(const delivery& task, std::string_view name) {
     return task.headers().find(name);
 }
@@ -77,40 +71,6 @@ bool has_count_of_source(const delivery& task) {
     const std::uint64_t returned = task.acquired_count();
     return count > 0 && (returned == 0 || returned == count) &&
            !header_of(task, routing_key_header) && std::ranges::any_of(deaths_of(task), is_failure);
-}
-
-/// Later than any real start time, yet small enough that arithmetic on it cannot overflow.
-constexpr std::int64_t header_ms_max = std::int64_t{1} << 43U;
-
-std::optional<std::chrono::milliseconds> time_in(const delivery& task, std::string_view name) {
-    const auto header = header_of(task, name);
-    const auto ms = header ? header->as_integer() : std::nullopt;
-    if (!ms)
-        return std::nullopt;
-    return std::chrono::milliseconds{std::clamp<std::int64_t>(*ms, 0, header_ms_max)};
-}
-
-/// Returns 0 if the text is not a number.
-std::chrono::milliseconds parse_milliseconds(std::string_view digits) {
-    std::uint32_t ms = 0;
-    std::from_chars(digits.data(), digits.data() + digits.size(), ms);
-    return std::chrono::milliseconds{ms};
-}
-
-std::chrono::milliseconds time_of_retry_queue(std::string_view name) {
-    return parse_milliseconds(name.substr(name.rfind('.') + 1));
-}
-
-/// Source: RabbitMQ 3.10, rabbit_dead_letter.erl, make_msg/5.
-std::optional<retry_queue_exit> retry_queue_exit_of(const delivery& task) {
-    const table_view last = last_death(task.headers()).value_or(table_view{});
-    const auto queue = last.find("queue");
-    const auto time = last.find("time");
-    const auto timestamp = time ? time->as_timestamp() : std::nullopt;
-    if (!queue || !timestamp || timestamp->seconds > header_ms_max / 1000)
-        return std::nullopt;
-    return retry_queue_exit{time_of_retry_queue(queue->as_string().value_or("")),
-                            std::chrono::seconds(timestamp->seconds)};
 }
 
 } // namespace
@@ -154,17 +114,6 @@ std::string_view lease_of(const delivery& task) {
 
 std::uint64_t lease_turn_of(const delivery& task) {
     return count_in(task.headers(), lease_turn_header);
-}
-
-delay_left delay_of(const delivery& task, std::chrono::system_clock::time_point now) {
-    const auto not_before = time_in(task, not_before_header);
-    if (!not_before)
-        return {};
-    std::optional<delay_note> note;
-    if (const auto due_in = time_in(task, due_in_header))
-        note = delay_note{*due_in, time_in(task, due_at_header)};
-    const auto since_1970 = std::chrono::floor<std::chrono::milliseconds>(now.time_since_epoch());
-    return remaining_delay(*not_before - since_1970, note, retry_queue_exit_of(task));
 }
 
 bool has_waited(const delivery& task) {

@@ -37,9 +37,6 @@ std::string_view lease_of(const delivery& task);
 /// The `task-lease-turn` of a task's copy in a lease queue, which grows with each renewal.
 std::uint64_t lease_turn_of(const delivery& task);
 
-/// How long the task must still wait.
-delay_left delay_of(const delivery& task, std::chrono::system_clock::time_point now);
-
 /// True if the task has come from a retry queue.
 bool has_waited(const delivery& task);
 

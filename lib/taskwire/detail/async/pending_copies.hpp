@@ -6,8 +6,8 @@
 
 namespace taskwire::detail {
 
-/// The copies for failed queues that must be stored before a connection or a client ends.
-/// `failed_queue_writer` provides the functions.
+/// The copies for failed and retry queues that must be stored before a connection or a client ends.
+/// `copy_writer` provides the functions.
 /// *Thread safety*: only on the strand.
 struct pending_copies {
     /// Saves the messages that the end would lose. Calls back when all copies are confirmed, or

@@ -20,6 +20,7 @@
 namespace taskwire::detail {
 
 class completion_queue;
+class delivery_hold;
 struct pending_copies;
 class session;
 
@@ -58,6 +59,7 @@ struct records {
         on_log = options.on_log;
         flush_timeout = options.flush_timeout;
         saves_at_delivery_limit = options.save_at_delivery_limit;
+        postpones_early_tasks = options.postpone_early_tasks;
     }
     /// Call it before the client has a handle.
     void set_observer(observer hooks) {
@@ -79,6 +81,8 @@ struct records {
     time_point flushed_at{};     ///< when the last one ended
     unread_failures unread;
     bool saves_at_delivery_limit = true;
+    bool postpones_early_tasks = true;
+    std::shared_ptr<delivery_hold> hold;  ///< see `delivery_hold::of`
     std::weak_ptr<pending_copies> copies; ///< empty until a message has to be saved
     /// Makes a session for those copies, with a queue of its own. Only a client has it.
     std::function<std::shared_ptr<session>()> make_second_session;

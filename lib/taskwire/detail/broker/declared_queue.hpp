@@ -14,6 +14,13 @@ namespace taskwire::detail {
 /// The limit of a quorum queue from RabbitMQ 4.0 on, unless an argument or a policy sets another.
 inline constexpr std::int64_t default_delivery_limit = 20;
 
+/// How long a consumer may keep a delivery. The broker's timeout runs from the delivery, and half
+/// of it is kept in reserve. Without a known timeout it is RabbitMQ's default of 30 minutes.
+inline std::chrono::milliseconds
+safe_holding_time(std::optional<std::chrono::milliseconds> consumer_timeout) {
+    return consumer_timeout.value_or(std::chrono::minutes{30}) / 2;
+}
+
 /// What a client knows of a queue from its own declaration. The defaults mean "cannot know".
 struct declared_queue {
     declared_queue() = default;

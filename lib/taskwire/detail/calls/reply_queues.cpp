@@ -13,7 +13,8 @@ namespace {
 constexpr consumer_options reply_consuming{.prefetch_count = 1'000,
                                            .delivery_bytes_max = std::size_t{4} << 20U,
                                            .on_overflow = on_overflow::stop_reading,
-                                           .save_at_delivery_limit = false};
+                                           .save_at_delivery_limit = false,
+                                           .postpone_early_tasks = false};
 /// After a node's crash, RabbitMQ 4 does not answer for its queues for about a minute.
 constexpr std::chrono::seconds silence_max{3};
 constexpr std::chrono::seconds replacement_interval{5};

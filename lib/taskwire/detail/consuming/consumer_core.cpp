@@ -1,9 +1,9 @@
 #include <taskwire/detail/consuming/consumer_core.hpp>
 
-#include <taskwire/detail/consuming/consumer_opening.hpp>
 #include <taskwire/detail/saving/delivery_saver.hpp>
 #include <taskwire/detail/session/channel_core.hpp>
 #include <taskwire/detail/session/session.hpp>
+#include <taskwire/detail/task_format/headers.hpp>
 #include <taskwire/proto/saturating.hpp>
 
 namespace taskwire::detail {
@@ -223,7 +223,9 @@ void consumer_core::on_delivery(const proto::event::delivery& arrived) {
     if (position_.is_possible())
         position_.delivered(message.delivery_tag(), message.stream_offset());
     tags_.received = message.delivery_tag();
-    if (message.redelivered() || saver_ || keeps_replaced_) [[unlikely]] {
+    const auto& headers = arrived.message->properties.headers;
+    if (message.redelivered() || saver_ || keeps_replaced_ ||
+        (headers && headers->find(task_format::not_before_header))) [[unlikely]] {
         if (message.consumer_tag() == consumer_tag_)
             stop_keeping_replaced();
         note_redelivery(message);
@@ -309,20 +311,5 @@ template asio::awaitable<settle_result> settle(std::shared_ptr<consumer_core>, p
                                                spec::basic::nack);
 template asio::awaitable<settle_result> settle(std::shared_ptr<consumer_core>, proto::channel_id,
                                                spec::basic::reject);
-
-void open_consumer(connection_core& on, consumer_request wanted, operation_id operation,
-                   consumer_callback done) {
-    auto core = std::make_shared<consumer_core>(on.queue(), std::move(wanted));
-    on.open_channel(
-        operation, [core = std::move(core), operation, done = std::move(done)](
-                       const failure& what, const std::shared_ptr<channel_core>& channel) mutable {
-            if (what)
-                return done(what, nullptr);
-            start_new_consumer(core, channel, operation,
-                               [core, done = std::move(done)](const failure& fault) mutable {
-                                   done(fault, fault ? nullptr : core);
-                               });
-        });
-}
 
 } // namespace taskwire::detail

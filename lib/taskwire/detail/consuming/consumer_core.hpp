@@ -32,14 +32,22 @@ class delivery_saver;
 /// The queue and the options of a consumer, with their bytes.
 struct consumer_request {
     consumer_request(std::string_view from, const consumer_options& with)
-        : queue(from), consumer_tag(with.consumer_tag), arguments(with.arguments), options(with) {
+        : queue(from),
+          consumer_tag(with.consumer_tag),
+          arguments(with.arguments),
+          failed_queue(with.failed_queue),
+          options(with) {
         options.consumer_tag = {};
         options.arguments = {};
+        options.failed_queue = {};
     }
+    /// Empty if a consumer can follow its options.
+    failure refusal() const;
 
     std::string queue;
     std::string consumer_tag;
     table arguments;
+    std::string failed_queue;
     consumer_options options; ///< its views are empty
 };
 
@@ -151,6 +159,13 @@ class consumer_core : public std::enable_shared_from_this<consumer_core> {
     void acknowledge(delivery_span batch, bool is_urgent);
     /// The deliveries of the present channel that nobody has settled yet.
     std::size_t unsettled_count() const;
+    /// Could it have to save a message before the delivery limit discards that?
+    bool may_save() const;
+    /// From now on it hands nothing over during a `delivery_hold`.
+    void follow_holds();
+    bool names_failed_queue() const { return !what_.failed_queue.empty(); }
+    /// A server-named, exclusive or auto-delete queue, as far as the client knows.
+    bool has_temporary_queue() const;
     /// See `delivery_saver`.
     bool cannot_requeue(delivery_id message) const;
     void move_to_failed_queue(delivery message, const std::string& cause,
@@ -263,7 +278,8 @@ class consumer_core : public std::enable_shared_from_this<consumer_core> {
     delivery_saver& saver();
     bool is_intercepted(delivery& message);
     void put_back(delivery&& message);
-    void set_holding(bool is_holding);
+    bool is_postponed(delivery& message);
+    void update_hold();
     void go_on_beside_copies();
     bool expects_deliveries() const;
     bool delays_cancel(void (consumer_core::*cancel_again)());

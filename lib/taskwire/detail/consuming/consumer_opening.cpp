@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include <taskwire/detail/async/delivery_hold.hpp>
 #include <taskwire/detail/consuming/consumer_core.hpp>
 #include <taskwire/detail/session/channel_core.hpp>
 #include <taskwire/detail/session/session.hpp>
@@ -86,7 +87,110 @@ class consumer_opening : public std::enable_shared_from_this<consumer_opening> {
     state state_ = state::starting;
 };
 
+/// One call of `await_first_copies`. Its timer keeps it alive.
+class first_copies : public std::enable_shared_from_this<first_copies> {
+  public:
+    first_copies(std::shared_ptr<consumer_core> consumer, operation_id operation,
+                 consumer_callback done)
+        : consumer_(std::move(consumer)),
+          operation_(operation != 0 ? operation : next_operation()),
+          done_(std::move(done)),
+          timer_(consumer_->get_strand(), wait_max) {}
+
+    void start() {
+        hold().openings.add(operation_, bind(&first_copies::finish));
+        timer_.async_wait([self = shared_from_this()](std::error_code) { self->stop_waiting(); });
+        make_round_trip();
+    }
+
+  private:
+    static constexpr std::chrono::seconds wait_max{3};
+
+    delivery_hold& hold() const { return delivery_hold::of(consumer_->queue()); }
+    close_callback bind(void (first_copies::*step)()) {
+        return [weak = weak_from_this(), step](const failure&) {
+            if (const auto self = weak.lock(); self && self->done_)
+                ((*self).*step)();
+        };
+    }
+
+    /// The broker's answer follows the deliveries that were waiting in the queue. The request needs
+    /// no permission, and changes nothing. On a blocked connection it would time out.
+    void make_round_trip() {
+        if (consumer_->channel()->owner().machine().blocked())
+            return consumer_->queue().push([self = shared_from_this()] { self->stop_waiting(); });
+        const spec::basic::qos same{.prefetch_count = consumer_->options().prefetch_count};
+        consumer_->channel()->request(
+            proto::encode_method(same), 0,
+            [&queue = consumer_->queue(), next = bind(&first_copies::on_answer)](
+                const failure&, const proto::event::reply*) mutable {
+                queue.push([next = std::move(next)]() mutable { next({}); });
+            });
+    }
+
+    /// The reject of a saved message makes the broker send the next one.
+    void on_answer() {
+        if (!hold().is_on() || consumer_->channel()->reason())
+            return stop_waiting();
+        hold().end_waiters.add(0, bind(&first_copies::make_round_trip));
+    }
+
+    void stop_waiting() {
+        if (done_)
+            hold().openings.cancel(operation_);
+    }
+
+    void finish() {
+        timer_.cancel();
+        done_({}, consumer_);
+    }
+
+    std::shared_ptr<consumer_core> consumer_;
+    operation_id operation_;
+    consumer_callback done_;
+    asio::steady_timer timer_;
+};
+
 } // namespace
+
+failure consumer_request::refusal() const {
+    constexpr std::size_t name_size_max = 255;
+    if (failed_queue.empty() || (failed_queue != queue && failed_queue.size() <= name_size_max))
+        return {};
+    return failure_with(make_error_code(std::errc::invalid_argument),
+                        "consumer_options::failed_queue must name another queue than the "
+                        "consumer's, in at most 255 bytes");
+}
+
+consumer_callback await_first_copies(operation_id operation, consumer_callback done) {
+    return [operation, done = std::move(done)](const failure& fault,
+                                               std::shared_ptr<consumer_core> consumer) mutable {
+        if (fault)
+            return done(fault, nullptr);
+        consumer->follow_holds();
+        if (!consumer->may_save() || consumer->options().on_demand)
+            return done({}, std::move(consumer));
+        std::make_shared<first_copies>(std::move(consumer), operation, std::move(done))->start();
+    };
+}
+
+void open_consumer(connection_core& on, consumer_request wanted, operation_id operation,
+                   consumer_callback done) {
+    if (const auto refusal = wanted.refusal())
+        return done(refusal, nullptr);
+    auto core = std::make_shared<consumer_core>(on.queue(), std::move(wanted));
+    on.open_channel(
+        operation,
+        [core = std::move(core), operation, done = await_first_copies(operation, std::move(done))](
+            const failure& what, const std::shared_ptr<channel_core>& channel) mutable {
+            if (what)
+                return done(what, nullptr);
+            start_new_consumer(core, channel, operation,
+                               [core, done = std::move(done)](const failure& fault) mutable {
+                                   done(fault, fault ? nullptr : core);
+                               });
+        });
+}
 
 void start_new_consumer(std::shared_ptr<consumer_core> consumer,
                         const std::shared_ptr<channel_core>& channel, operation_id operation,

@@ -1,9 +1,11 @@
 // The part of consumer_core that works with its delivery_saver, once it needs one.
 #include <taskwire/detail/consuming/consumer_core.hpp>
 
+#include <taskwire/detail/async/delivery_hold.hpp>
 #include <taskwire/detail/saving/delivery_saver.hpp>
 #include <taskwire/detail/session/channel_core.hpp>
 #include <taskwire/detail/session/session.hpp>
+#include <taskwire/detail/task_format/task_delay.hpp>
 
 namespace taskwire::detail {
 
@@ -16,9 +18,8 @@ delivery_saver& consumer_core::saver() {
                 ((*self).*member)(std::forward<decltype(arguments)>(arguments)...);
         };
     };
-    saver_ = delivery_saver::make(*queue_, queue_name(),
+    saver_ = delivery_saver::make(*queue_, queue_name(), what_.failed_queue,
                                   {.hand_over = bind(&consumer_core::put_back),
-                                   .set_holding = bind(&consumer_core::set_holding),
                                    .on_overdue = bind(&consumer_core::go_on_beside_copies),
                                    .expects_deliveries = [weak = weak_from_this()] {
                                        const auto self = weak.lock();
@@ -27,15 +28,38 @@ delivery_saver& consumer_core::saver() {
     return *saver_;
 }
 
+bool consumer_core::may_save() const {
+    return options().save_at_delivery_limit && !options().no_ack &&
+           queue_->records().saves_at_delivery_limit &&
+           has_default_limit(declared_, channel_->owner().facts());
+}
+
+bool consumer_core::has_temporary_queue() const {
+    return queue_name().starts_with("amq.") || declared_.is_exclusive || declared_.is_auto_delete;
+}
+
 bool consumer_core::is_intercepted(delivery& message) {
-    const bool is_at_risk = limit_watch::is_near_limit(message.redelivered(), message.headers()) &&
-                            options().save_at_delivery_limit && !options().no_ack &&
-                            queue_->records().saves_at_delivery_limit &&
-                            limit_watch::applies_to(declared_, channel_->owner().facts());
-    const bool is_taken = is_at_risk && saver().intercept(channel_, message, declared_);
+    const bool is_at_risk = is_near_limit(message.redelivered(), message.headers()) && may_save();
+    const bool is_taken =
+        is_at_risk ? saver().intercept(channel_, message, declared_) : is_postponed(message);
     if (saver_)
         saver_->on_delivery();
     return is_taken;
+}
+
+/// A consumer on demand counts its deliveries, as basic.get does.
+bool consumer_core::is_postponed(delivery& message) {
+    if (!options().postpone_early_tasks || !queue_->records().postpones_early_tasks ||
+        options().no_ack || options().on_demand || ended_)
+        return false;
+    const auto delay = task_format::delay_of(message, std::chrono::system_clock::now());
+    if (delay.time.count() <= 0 || has_temporary_queue() || message.stream_offset() ||
+        task_format::has_failed_elsewhere(message, queue_name()))
+        return false;
+    saver().postpone(channel_, std::move(message), delay,
+                     deadline_after(safe_holding_time(consumer_timeout())),
+                     options().prefetch_count);
+    return true;
 }
 
 void consumer_core::move_to_failed_queue(delivery message, const std::string& cause,
@@ -51,7 +75,7 @@ bool consumer_core::cannot_requeue(delivery_id message) const {
 
 std::size_t consumer_core::unsettled_count() const {
     const auto count = channel_->owner().machine().unacknowledged_count(channel_->id());
-    return count - std::min(count, saver_ ? saver_->copying_count() : 0);
+    return count - std::min(count, saver_ ? saver_->taken_count() : 0);
 }
 
 /// The message counts as newly arrived, but keeps its place among those that wait.
@@ -65,8 +89,17 @@ void consumer_core::put_back(delivery&& message) {
     serve_waiters();
 }
 
-void consumer_core::set_holding(bool is_holding) {
-    is_holding_ = is_holding;
+void consumer_core::follow_holds() {
+    delivery_hold::of(*queue_).subscribe(weak_from_this(), [this] { update_hold(); });
+    update_hold();
+}
+
+/// Without a prefetch limit, the hold for another consumer could make this one overflow.
+void consumer_core::update_hold() {
+    const bool has_limit = !options().no_ack && options().prefetch_count != 0;
+    const bool is_holding = delivery_hold::of(*queue_).is_on() && (has_limit || saver_);
+    if (std::exchange(is_holding_, is_holding) == is_holding)
+        return;
     notify(consumer_event::recalled);
     serve_waiters();
 }

@@ -192,12 +192,17 @@ std::deque<handler_call> call_queue::withdraw() {
     return std::exchange(queued_, {});
 }
 
+/// The handlers' threads need the lock all the time, so the deliveries are taken without it.
 std::size_t call_queue::extend_lookahead(handler_machine& source) {
-    std::size_t count = 0;
-    const std::lock_guard lock{mutex_};
-    for (std::optional<delivery> next;
-         lookahead_.size() < lookahead_count_max && (next = source.take_ahead()); ++count)
-        lookahead_.push_back(std::move(*next));
+    std::unique_lock lock{mutex_};
+    const auto room = lookahead_count_max - lookahead_.size();
+    lock.unlock();
+    for (std::optional<delivery> next; taken_.size() < room && (next = source.take_ahead());)
+        taken_.push_back(std::move(*next));
+    const auto count = taken_.size();
+    lock.lock();
+    while (!taken_.empty())
+        lookahead_.push_back(taken_.pop_front());
     return count;
 }
 

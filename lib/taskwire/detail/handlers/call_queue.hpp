@@ -84,6 +84,8 @@ class call_queue : public std::enable_shared_from_this<call_queue> {
     bool reserve_job();
     void post_jobs(const any_handler& handler);
 
+    proto::ring<delivery> taken_; ///< a buffer of the strand
+
     std::mutex mutex_;
     std::shared_ptr<const any_handler> handler_;
     const std::atomic<bool>& is_end_requested_;

@@ -110,8 +110,8 @@ failure_facts handler_driver::facts_of(const delivery& message) const {
             .is_no_ack = core.options().no_ack,
             .is_stream = core.is_certainly_stream(),
             .may_be_stream = core.may_be_from_stream(message.redelivered()),
-            .is_temporary_queue = core.queue_name().starts_with("amq.") || declared.is_exclusive ||
-                                  declared.is_auto_delete,
+            .is_temporary_queue = core.has_temporary_queue(),
+            .names_failed_queue = core.names_failed_queue(),
             .needs_order = keeps_order(core) || options_.deferred_count_max == 0,
             .has_free_requeue = core.has_free_requeue(),
             .uses_prefetch = core.is_subscribed_as(message.consumer_tag()),

@@ -5,8 +5,8 @@
 #include <string>
 #include <vector>
 
-#include <taskwire/detail/broker/message_memory.hpp>
 #include <taskwire/detail/handlers/batch_plan.hpp>
+#include <taskwire/detail/handlers/message_memory.hpp>
 #include <taskwire/detail/handlers/requeue_schedule.hpp>
 
 namespace taskwire::detail {

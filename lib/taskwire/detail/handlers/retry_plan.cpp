@@ -9,9 +9,8 @@ namespace taskwire::detail {
 namespace {
 
 constexpr std::uint64_t batch_attempts_max = 3;
-constexpr std::array pause_factors{1, 1, 1, 1, 1, 8, 16, 32, 50};
+constexpr std::array pause_factors{1, 1, 1, 8, 25, 50};
 constexpr std::chrono::milliseconds pause_unit_max{1'000};
-constexpr std::chrono::milliseconds default_consumer_timeout = std::chrono::minutes{30};
 
 /// The queue does not count retries in place, so they stop where its limit would have. 0: never.
 std::uint64_t attempts_of_queue(const run_options& options, const failure_facts& facts) {
@@ -34,9 +33,10 @@ failure_action discarding_action(const failure_facts& facts) {
 /// The failed queue of a temporary queue would outlive it, and nobody would look there.
 failure_action last_action(const failure_facts& facts) {
     const bool is_dead_lettered = facts.declared.has_dead_letter_exchange && !facts.is_no_ack;
-    return is_dead_lettered || facts.is_stream || facts.is_temporary_queue
-               ? discarding_action(facts)
-               : failure_action::move_to_failed_queue;
+    const bool has_failed_queue =
+        facts.names_failed_queue || (!is_dead_lettered && !facts.is_temporary_queue);
+    return facts.is_stream || !has_failed_queue ? discarding_action(facts)
+                                                : failure_action::move_to_failed_queue;
 }
 
 } // namespace
@@ -72,8 +72,7 @@ duration grown_pause(const run_options& options, std::uint64_t earlier_count) {
 }
 
 time_point latest_requeue(const delivery& message, const retry_limits& limits) {
-    return proto::saturating_add(arrival_of(message),
-                                 limits.consumer_timeout.value_or(default_consumer_timeout) / 2);
+    return proto::saturating_add(arrival_of(message), safe_holding_time(limits.consumer_timeout));
 }
 
 time_point latest_retry(const delivery& message, const failure_facts& facts) {

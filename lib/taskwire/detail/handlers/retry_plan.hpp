@@ -27,6 +27,7 @@ struct failure_facts {
     bool is_stream = false;
     bool may_be_stream = false;
     bool is_temporary_queue = false; ///< server-named, exclusive or auto-delete
+    bool names_failed_queue = false;
     bool needs_order = false;
     bool has_free_requeue = false;
     bool uses_prefetch = false; ///< its subscription goes on
@@ -48,12 +49,11 @@ failure_action plan_failure(const run_options& options, const failure_facts& fac
 bool splits_batch(std::uint64_t failure_count, bool is_permanent, bool is_redelivered);
 
 /// The pause after a message's failure, if it has failed `earlier_count` times before. It grows, so
-/// that the 20 requeues that RabbitMQ 4 allows take over ten minutes with a `requeue_pause` of one
+/// that the 15 attempts before a message is saved span eight minutes with a `requeue_pause` of one
 /// second or more. A shorter one shortens all pauses in proportion.
 duration grown_pause(const run_options& options, std::uint64_t earlier_count);
 
-/// A failed delivery should be back by then. The broker's timeout runs from the delivery, and half
-/// of it is kept in reserve. Without a known timeout it is RabbitMQ's default of 30 minutes.
+/// A failed delivery should be back by then.
 time_point latest_requeue(const delivery& message, const retry_limits& limits);
 /// The end of its retries in place. A stream has no way back, and neither has `no_ack`.
 time_point latest_retry(const delivery& message, const failure_facts& facts);

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include <taskwire/detail/async/pending_copies.hpp>
+#include <taskwire/detail/consuming/consumer_opening.hpp>
 #include <taskwire/detail/publishing/confirm_watch.hpp>
 #include <taskwire/detail/session/channel_core.hpp>
 #include <taskwire/detail/session/session.hpp>
@@ -225,6 +226,8 @@ void client_core::open_consumer(consumer_request what, operation_id operation,
                                 consumer_callback done) {
     if (has_ended())
         return done(not_connected(), nullptr);
+    if (const auto refusal = what.refusal())
+        return done(refusal, nullptr);
     what.queue = restoration_.topology().present_name(what.queue);
     auto core = std::make_shared<consumer_core>(*queue_, std::move(what));
     const member_id id = restoration_.add_consumer(
@@ -239,7 +242,8 @@ void client_core::open_consumer(consumer_request what, operation_id operation,
                 .send_request = requests_.sender_for(id),
                 .topology = &restoration_.topology(),
                 .retry_refused_for = options_.recovery.retry_refused_for});
-    consumers_.emplace(id, member<consumer_core>{std::move(core), operation, std::move(done)});
+    consumers_.emplace(id, member<consumer_core>{std::move(core), operation,
+                                                 await_first_copies(operation, std::move(done))});
     execute_actions();
 }
 

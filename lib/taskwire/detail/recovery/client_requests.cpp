@@ -1,3 +1,4 @@
+#include <taskwire/detail/async/delivery_hold.hpp>
 #include <taskwire/detail/recovery/client_requests.hpp>
 
 #include <algorithm>
@@ -22,8 +23,7 @@ void client_requests::forget_channels() {
 
 void client_requests::abandon() {
     const auto dropped = std::exchange(waiting_, {});
-    for (const auto& [queue, each] : savers_)
-        each->hold_waiters().abandon();
+    delivery_hold::of(client_.queue()).end_waiters.abandon();
 }
 
 void client_requests::make_room() {
@@ -104,9 +104,8 @@ void client_requests::fail_waiting(time_point due_by, const failure& reason) {
 }
 
 bool client_requests::cancel_waiting(operation_id operation) {
-    for (const auto& [queue, each] : savers_)
-        if (each->hold_waiters().cancel(operation))
-            return true;
+    if (delivery_hold::of(client_.queue()).cancel(operation))
+        return true;
     const auto found = std::ranges::find(waiting_, operation, &waiting_request::operation);
     if (found == waiting_.end())
         return false;
@@ -232,22 +231,22 @@ void client_requests::get(proto::encoded_method method, operation_id operation,
 bool client_requests::answer_from_saver(const std::string& queue, proto::encoded_method& method,
                                         operation_id operation, reply_callback& done) {
     const auto found = savers_.find(queue);
-    if (found == savers_.end())
-        return false;
-    fetch_saver& fetches = *found->second;
-    fetches.saver().on_interrupted();
-    if (!fetches.is_holding())
-        return fetches.answer_with_unsaved(client_.session_->machine(), done);
-    fetches.hold_waiters().add(
-        operation, [this, owner = client_.shared_from_this(), method = std::move(method), operation,
-                    done = std::move(done)](const failure& cancelled) mutable {
-            if (cancelled)
-                return done(cancelled, nullptr);
-            owner->queue().push([this, owner, method = std::move(method), operation,
-                                 done = std::move(done)]() mutable {
-                request(std::move(method), operation, std::move(done));
-            });
-        });
+    if (found != savers_.end())
+        found->second->saver().on_interrupted();
+    auto& hold = delivery_hold::of(client_.queue());
+    if (!hold.is_on())
+        return found != savers_.end() &&
+               found->second->answer_with_unsaved(client_.session_->machine(), done);
+    hold.end_waiters.add(operation,
+                         [this, owner = client_.shared_from_this(), method = std::move(method),
+                          operation, done = std::move(done)](const failure& cancelled) mutable {
+                             if (cancelled)
+                                 return done(cancelled, nullptr);
+                             owner->queue().push([this, owner, method = std::move(method),
+                                                  operation, done = std::move(done)]() mutable {
+                                 request(std::move(method), operation, std::move(done));
+                             });
+                         });
     return true;
 }
 
@@ -257,7 +256,7 @@ bool client_requests::is_intercepted(const std::string& queue, const proto::even
     session& connection = *client_.session_;
     auto* const channel = connection.find(reply.channel);
     const declared_queue declared{client_.restoration_.topology(), queue};
-    if (channel == nullptr || !limit_watch::applies_to(declared, connection.facts()))
+    if (channel == nullptr || !has_default_limit(declared, connection.facts()))
         return false;
     auto& fetches = savers_[queue];
     if (!fetches)

@@ -13,23 +13,14 @@ std::shared_ptr<fetch_saver> fetch_saver::make(completion_queue& queue, std::str
         if (const auto self = weak.lock())
             self->unsaved_.push_back(std::move(message));
     };
-    const auto set_holding = [weak = std::weak_ptr{created}](bool is_holding) {
-        const auto self = weak.lock();
-        if (!self)
-            return;
-        self->is_holding_ = is_holding;
-        if (!is_holding)
-            self->hold_waiters_.complete_all({});
-    };
-    created->saver_ = delivery_saver::make(queue, std::move(queue_name), {hand_over, set_holding});
+    created->saver_ = delivery_saver::make(queue, std::move(queue_name), {}, {hand_over});
     return created;
 }
 
 bool fetch_saver::is_near_limit(const proto::event::reply& reply) {
     return reply.message != nullptr &&
-           limit_watch::is_near_limit(
-               proto::decoded<spec::basic::get_ok>(reply.arguments).redelivered,
-               reply.message->properties.headers.value_or(table_view{}));
+           detail::is_near_limit(proto::decoded<spec::basic::get_ok>(reply.arguments).redelivered,
+                                 reply.message->properties.headers.value_or(table_view{}));
 }
 
 bool fetch_saver::intercept(channel_core& channel, const proto::event::reply& reply,

@@ -25,9 +25,6 @@ class fetch_saver : public std::enable_shared_from_this<fetch_saver> {
     bool intercept(channel_core& channel, const proto::event::reply& reply,
                    const declared_queue& declared);
 
-    /// While this is true, a request waits in `hold_waiters`.
-    bool is_holding() const { return is_holding_; }
-    waiters<>& hold_waiters() { return hold_waiters_; }
     /// Answers a request with a message that could not be saved. False if there is none.
     bool answer_with_unsaved(const proto::connection& machine, reply_callback& done);
 
@@ -35,8 +32,6 @@ class fetch_saver : public std::enable_shared_from_this<fetch_saver> {
     std::shared_ptr<delivery_saver> saver_;
     std::deque<delivery> unsaved_;
     std::uint32_t message_count_ = 0; ///< of the last reply
-    bool is_holding_ = false;
-    waiters<> hold_waiters_;
 };
 
 } // namespace taskwire::detail

@@ -2,18 +2,21 @@
 
 #include <utility>
 
-#include <taskwire/detail/saving/failed_queue_writer.hpp>
+#include <asio/ip/host_name.hpp>
+
+#include <taskwire/detail/async/delivery_hold.hpp>
+#include <taskwire/detail/saving/copy_writer.hpp>
 #include <taskwire/detail/session/channel_core.hpp>
 #include <taskwire/detail/session/queue_probe.hpp>
 #include <taskwire/detail/session/session.hpp>
-#include <taskwire/detail/task_format/queue_plan.hpp>
 #include <taskwire/detail/task_format/truncate.hpp>
 #include <taskwire/printable.hpp>
 
 namespace taskwire::detail {
 namespace {
 
-/// After this time without a confirm, the consumer goes on beside its unsettled copies.
+/// After this time without a confirm, the consumer goes on beside its unsettled copies,
+/// unless one is urgent.
 constexpr std::chrono::seconds copy_hold_time{3};
 /// With so many late copies, it takes no further deliveries in their place.
 constexpr std::size_t overdue_count_max = 1'000;
@@ -43,36 +46,44 @@ bool delivery_saver::entry::has_free_requeue() const {
 }
 
 std::shared_ptr<delivery_saver> delivery_saver::make(completion_queue& queue,
-                                                     std::string queue_name, owner callbacks) {
-    auto saver =
-        std::make_shared<delivery_saver>(queue, std::move(queue_name), std::move(callbacks));
+                                                     std::string queue_name,
+                                                     std::string failed_queue, owner callbacks) {
+    auto saver = std::make_shared<delivery_saver>(queue, std::move(queue_name),
+                                                  std::move(failed_queue), std::move(callbacks));
     saver->writer_->add_user(saver);
     return saver;
 }
 
-delivery_saver::delivery_saver(completion_queue& queue, std::string queue_name, owner callbacks)
+delivery_saver::delivery_saver(completion_queue& queue, std::string queue_name,
+                               std::string failed_queue, owner callbacks)
     : queue_(queue.shared_from_this()),
       queue_name_(std::move(queue_name)),
+      failed_queue_(failed_queue.empty() ? task_format::failed_queue_of(queue_name_)
+                                         : std::move(failed_queue)),
       owner_(std::move(callbacks)),
-      writer_(failed_queue_writer::shared_by(queue)),
+      writer_(copy_writer::shared_by(queue)),
       overdue_timer_(queue.get_strand()),
       delivery_timer_(queue.get_strand()),
       flush_(queue, [this] { give_up(); }),
       lifetime_(queue.get_strand(), never) {}
+
+/// An owner that has stopped waiting for its close can be destroyed on any thread.
+delivery_saver::~delivery_saver() {
+    if (is_holding_)
+        post_to(queue_->get_strand(), [queue = queue_] { delivery_hold::of(*queue).release(); });
+}
 
 // --- what the owner reports
 
 bool delivery_saver::intercept(const std::shared_ptr<channel_core>& channel, delivery& message,
                                const declared_queue& declared) {
     if (declared.is_quorum)
-        limit_.on_quorum_declared();
-    const auto risk = limit_.assess(message, channel->owner().facts());
-    if (risk == limit_risk::none) {
-        std::erase_if(entries_, [](const auto& each) { return each.second.is_with_owner(); });
+        kind_ = queue_kind::maybe_quorum;
+    const auto risk = risk_of(message, queue_name_, channel->owner().facts());
+    if (risk == limit_risk::none || kind_ == queue_kind::other)
         return false;
-    }
     has_seen_dead_letter_ |= risk == limit_risk::over_limit;
-    const bool takes_over = risk == limit_risk::last_attempt || is_closing_;
+    const bool takes_over = risk != limit_risk::over_limit || is_closing_;
     const auto count = message.delivery_count();
     entry& added = entries_[message.id()];
     added = {.message = std::make_shared<const delivery>(takes_over ? std::move(message)
@@ -138,6 +149,9 @@ std::optional<settle_result> delivery_saver::before_settlement(delivery_id messa
 }
 
 void delivery_saver::on_interrupted() {
+    waiting_count_ -= std::erase_if(entries_, [](const auto& each) {
+        return each.second.step == state::waiting && each.second.is_stale();
+    });
     for (auto& [id, each] : entries_)
         if (each.is_with_owner() && each.is_stale())
             save(each);
@@ -165,12 +179,12 @@ void delivery_saver::save(entry& original) {
         watch_copies();
     if (is_closing_)
         flush_.add(1, weak_from_this());
-    if (!original.is_given_up)
-        ++holding_count_;
-    update_hold();
-    if (original.is_given_up || !limit_.needs_queue_type())
-        return write_copy(original);
+    holding_count_ += original.holds() ? 1U : 0U;
+    urgent_count_ += original.is_urgent() ? 1U : 0U;
     original.step = state::probing;
+    update_hold();
+    if (!original.holds() || kind_ != queue_kind::unasked)
+        return write_copy(original);
     if (!std::exchange(is_probing_, true))
         probe_queue_type(original.channel->owner());
 }
@@ -186,12 +200,15 @@ void delivery_saver::probe_queue_type(session& connection) {
 }
 
 void delivery_saver::on_probed(const failure& answer) {
-    limit_.on_probed(answer);
+    if (kind_ == queue_kind::unasked)
+        kind_ = rules_out_quorum(answer) ? queue_kind::other : queue_kind::maybe_quorum;
+    if (kind_ == queue_kind::other)
+        std::erase_if(entries_, [](const auto& each) { return each.second.is_with_owner(); });
     for (auto next = entries_.begin(); next != entries_.end();) {
         entry& original = (next++)->second;
         if (original.step != state::probing)
             continue;
-        if (limit_.is_active()) {
+        if (kind_ != queue_kind::other) {
             write_copy(original);
             continue;
         }
@@ -210,54 +227,86 @@ void delivery_saver::on_probed(const failure& answer) {
 
 void delivery_saver::write_copy(entry& original) {
     original.step = state::copying;
-    writer_->write({original.message, queue_name_, original.error, original.attempt_count,
-                    original.channel->owner().shared_from_this()},
-                   [weak = weak_from_this(), id = original.message->id()](const failure& fault) {
-                       const auto self = weak.lock();
-                       if (!self)
-                           return;
-                       const auto found = self->entries_.find(id);
-                       if (found == self->entries_.end() || found->second.step != state::copying)
-                           return;
-                       if (fault)
-                           self->on_refused(found->second, fault);
-                       else
-                           self->on_confirmed(found->second);
-                       self->is_overdue_ = false;
-                       self->watch_copies();
-                       self->update_hold();
-                       self->continue_closing();
-                   });
+    auto done = [weak = weak_from_this(), id = original.message->id()](const failure& fault) {
+        if (const auto self = weak.lock())
+            self->on_written(id, fault);
+    };
+    try {
+        writer_->write(original.message, original.channel->owner().shared_from_this(),
+                       original.delay ? delay_copy_of(original) : failed_copy_of(original), done);
+    } catch (const task_format::queue_name_error& too_long) {
+        queue_->push(std::bind_front(done, failure_with(errc::string_too_long, too_long.what())));
+    }
 }
 
-/// During a close, a requeue would only make the broker send the next message.
+copy_order delivery_saver::failed_copy_of(const entry& original) const {
+    asio_error ignored;
+    const auto time_s = std::chrono::system_clock::to_time_t(std::chrono::system_clock::now());
+    const delivery& message = *original.message;
+    const task_format::failure_note note{.attempt = task_format::attempt_of(message.properties()) -
+                                                    1 + original.attempt_count,
+                                         .error = original.error,
+                                         .host = asio::ip::host_name(ignored),
+                                         .failed_at_s = static_cast<std::uint64_t>(time_s),
+                                         .queue = queue_name_,
+                                         .origin = task_format::origin_of(message)};
+    return {.target =
+                task_format::plan_failed_queue(failed_queue_, original.channel->owner().facts()),
+            .make_copy = [note](const auto& properties, auto id, auto login) {
+                return task_format::task_copy{properties, note, id, login};
+            }};
+}
+
+void delivery_saver::on_written(delivery_id message, const failure& fault) {
+    const auto found = entries_.find(message);
+    if (found == entries_.end() || found->second.step != state::copying)
+        return;
+    const bool is_progress =
+        found->second.holds() || holding_count_ == 0; // else it prolongs a hold
+    is_overdue_ = is_overdue_ && !is_progress;
+    if (fault)
+        on_refused(found->second, fault);
+    else
+        on_confirmed(found->second);
+    if (is_progress)
+        watch_copies();
+    update_hold();
+    continue_closing();
+}
+
+/// A close discards a dead letter anyway, and a reject would make the broker send the next one.
 void delivery_saver::on_confirmed(entry& original) {
-    const auto failed_queue = task_format::failed_queue_of(queue_name_);
     const auto tag = original.message->delivery_tag();
+    const auto saved = "a message " + std::string{original.is_given_up ? "to '" : "in '"} +
+                       failed_queue_ + "'" + id_text(*original.message);
     end_saving(original, state::left_to_close);
     last_refusal_.clear();
     active_at_ = now();
-    if (original.is_given_up) {
-        report(log_level::error, "moved a message to '" + failed_queue + "'" +
-                                     id_text(*original.message) + " after " +
+    if (original.is_given_up)
+        report(log_level::error, "moved " + saved + " after " +
                                      attempts_text(original.attempt_count) + "; " + original.error);
-        if (!original.is_settled)
-            original.channel->send(spec::basic::ack{tag});
-        return forget(original);
-    }
-    report(log_level::error,
-           "saved a message in '" + failed_queue + "'" + id_text(*original.message) +
-               ", because it was requeued " + std::to_string(original.attempt_count) +
-               " times, and the delivery limit may discard it; `taskwire failed` replays it");
-    limit_.on_saved(*original.message);
-    if (is_closing_)
+    if (original.holds())
+        report(log_level::error,
+               "saved " + saved + ", because it was requeued " +
+                   std::to_string(original.attempt_count) +
+                   " times, and the delivery limit may discard it; `taskwire failed` replays it" +
+                   (failed_queue_ == task_format::failed_queue_of(queue_name_)
+                        ? ""
+                        : " with --failed-queue"));
+    if (original.holds() && original.risk == limit_risk::over_limit && is_closing_)
         return;
-    original.channel->send(spec::basic::reject{tag, true});
+    if (original.holds())
+        original.channel->send(spec::basic::reject{tag, false});
+    else if (!original.is_settled)
+        original.channel->send(spec::basic::ack{tag});
     forget(original);
 }
 
+/// A message that can afford a requeue goes to the program like any other.
 void delivery_saver::on_refused(entry& original, const failure& fault) {
-    const bool is_at_risk = original.risk != limit_risk::none;
+    if (original.delay)
+        return on_delay_refused(original, fault);
+    const bool is_at_risk = original.risk > limit_risk::near_limit;
     const bool is_stale = original.is_stale();
     const bool is_nacked = is_closing_ && !is_stale && original.has_free_requeue();
     report_refusal(fault,
@@ -270,33 +319,39 @@ void delivery_saver::on_refused(entry& original, const failure& fault) {
 
     if (is_nacked)
         original.channel->send(spec::basic::nack{message->delivery_tag(), false, true});
-    if (is_nacked || is_stale || !is_at_risk) {
-        forget(original);
-    } else if (!is_closing_ && !on_refusal) {
+    const bool is_for_program = !is_stale && !is_closing_ && !on_refusal;
+    if (is_for_program)
         original.step = state::unseen;
+    if (is_nacked || is_stale || !is_at_risk)
+        forget(original);
+    if (is_for_program)
         owner_.hand_over(message->clone());
-    }
     if (on_refusal)
         on_refusal(*message);
 }
 
 void delivery_saver::report_refusal(const failure& fault, bool may_be_lost) {
-    const auto refusal = "cannot save a message in '" + task_format::failed_queue_of(queue_name_) +
-                         "': " + describe(fault);
+    const auto refusal = "cannot save a message in '" + failed_queue_ + "': " + describe(fault);
     if (std::exchange(last_refusal_, refusal) == refusal && !may_be_lost)
         return;
-    const char* const remedy = fault.code == reply_code::access_refused
-                                   ? "let this user declare that queue and publish to it"
-                                   : "make sure that this queue can exist and accepts messages";
     report(log_level::error, refusal + (may_be_lost ? "; the message may be lost; " : "; ") +
-                                 remedy + ", or give '" + queue_name_ + "' a dead-letter exchange");
+                                 remedy_for(fault) + ", or give '" + queue_name_ +
+                                 "' a dead-letter exchange");
+}
+
+std::string delivery_saver::remedy_for(const failure& refusal) {
+    if (refusal.code == reply_code::access_refused || refusal.code == reply_code::no_route)
+        return "let this user declare that queue and publish to it";
+    return reason_of(refusal).text.contains("inequivalent arg")
+               ? "delete that queue when it is empty"
+               : "make sure that this queue can exist and accepts messages";
 }
 
 void delivery_saver::end_saving(entry& original, state next) {
     original.step = next;
     --copying_count_;
-    if (!original.is_given_up)
-        --holding_count_;
+    holding_count_ -= original.holds() ? 1U : 0U;
+    urgent_count_ -= original.is_urgent() ? 1U : 0U;
     flush_.on_outcome(/*is_answer=*/true);
 }
 
@@ -305,9 +360,15 @@ void delivery_saver::forget(const entry& original) {
 }
 
 void delivery_saver::update_hold() {
-    const bool holds = holding_count_ != 0 && !is_overdue_;
+    const bool holds = urgent_count_ != 0 || (holding_count_ != 0 && !is_overdue_);
     if (std::exchange(is_holding_, holds) != holds)
-        owner_.set_holding(holds);
+        holds ? delivery_hold::of(*queue_).acquire() : delivery_hold::of(*queue_).release();
+}
+
+/// During a hold, further deliveries could only lose attempts.
+void delivery_saver::make_room() const {
+    if (!is_closing_ && urgent_count_ == 0 && taken_count() < overdue_count_max)
+        owner_.on_overdue();
 }
 
 /// Copies that are added while others are overdue get no time of their own.
@@ -320,13 +381,17 @@ void delivery_saver::watch_copies() {
         const auto self = weak.lock();
         if (stopped || !self || self->copying_count_ == 0)
             return;
-        if (!std::exchange(self->is_overdue_, true))
+        const bool is_urgent = self->urgent_count_ != 0;
+        const bool has_become_urgent = !std::exchange(self->was_urgent_, is_urgent) && is_urgent;
+        if (!std::exchange(self->is_overdue_, true) || has_become_urgent)
             self->report(log_level::warning,
-                         "a copy for '" + task_format::failed_queue_of(self->queue_name_) +
-                             "' is not confirmed yet; check the broker for a resource alarm");
+                         std::string{"the copy of a message is not confirmed yet"} +
+                             (is_urgent ? ", and a crash could lose that message, so all consumers "
+                                          "of this client wait for up to 15 minutes"
+                                        : "") +
+                             "; check the broker for a resource alarm");
         self->update_hold();
-        if (!self->is_closing_ && self->copying_count_ < overdue_count_max)
-            self->owner_.on_overdue();
+        self->make_room();
     });
 }
 

@@ -14,11 +14,14 @@
 #include <taskwire/detail/broker/delivery_order.hpp>
 #include <taskwire/detail/publishing/flush_timer.hpp>
 #include <taskwire/detail/saving/limit_watch.hpp>
+#include <taskwire/detail/task_format/delay.hpp>
+#include <taskwire/detail/task_format/queue_plan.hpp>
 #include <taskwire/settle_result.hpp>
 
 namespace taskwire::detail {
 
-class failed_queue_writer;
+class copy_writer;
+struct copy_order;
 
 /// Method: ack, nack or reject.
 template <class Method>
@@ -29,12 +32,12 @@ bool requeues(const Method& settlement) {
         return false;
 }
 
-/// Saves deliveries in `QUEUE.failed`: those that the delivery limit would discard, and those that
-/// `run` has given up. A consumer, or a client for the basic.get of one queue, creates it at the
-/// first such delivery.
+/// Moves deliveries to other queues. The failed queue gets those that near the delivery limit, and
+/// those that `run` has given up; a retry queue gets a task that has come too early. A consumer, or
+/// a client for the basic.get of one queue, creates it at the first such delivery.
 ///
-/// The original is settled only after the copy's confirm. One that the limit threatens is then
-/// requeued, so that the broker applies whatever limit and dead-letter policy the queue has.
+/// The original is settled only after the copy's confirm. One that nears the limit is rejected, so
+/// that a dead-letter policy still applies.
 /// *Thread safety*: only on the strand.
 class delivery_saver : public std::enable_shared_from_this<delivery_saver> {
   public:
@@ -42,9 +45,6 @@ class delivery_saver : public std::enable_shared_from_this<delivery_saver> {
     struct owner {
         /// A delivery goes to the program after all.
         std::function<void(delivery&&)> hand_over;
-        /// While this is true, the program gets no delivery: its crash would lose one that is being
-        /// saved.
-        std::function<void(bool)> set_holding;
         /// Copies are late, and their deliveries should not use up the prefetch.
         std::function<void()> on_overdue = [] {};
         /// May the broker be sending further deliveries?
@@ -52,10 +52,12 @@ class delivery_saver : public std::enable_shared_from_this<delivery_saver> {
     };
 
     static std::shared_ptr<delivery_saver> make(completion_queue& queue, std::string queue_name,
-                                                owner callbacks);
-    delivery_saver(completion_queue& queue, std::string queue_name, owner callbacks);
+                                                std::string failed_queue, owner callbacks);
+    delivery_saver(completion_queue& queue, std::string queue_name, std::string failed_queue,
+                   owner callbacks);
+    ~delivery_saver();
 
-    /// Call it for each delivery that `limit_watch::is_near_limit`. True if the saver has taken the
+    /// Call it for each delivery that `is_near_limit`. True if the saver has taken the
     /// message, which the program must then not get.
     bool intercept(const std::shared_ptr<channel_core>& channel, delivery& message,
                    const declared_queue& declared);
@@ -63,6 +65,11 @@ class delivery_saver : public std::enable_shared_from_this<delivery_saver> {
     void move_to_failed_queue(const std::shared_ptr<channel_core>& channel, delivery message,
                               const std::string& cause, std::uint64_t attempt_count,
                               bool is_settled, callback<const delivery&> on_refused);
+    /// Takes a task until it is due. It goes back to its queue if it is still here at `return_at`.
+    /// It spends its last second here only if half of the prefetch stays free for other messages.
+    void postpone(const std::shared_ptr<channel_core>& channel, delivery task,
+                  const task_format::delay_left& delay, time_point return_at,
+                  std::uint16_t prefetch);
 
     void on_taken(delivery_id message);
     /// Call it before the settlement of a single delivery. With a result, do not send that.
@@ -72,7 +79,7 @@ class delivery_saver : public std::enable_shared_from_this<delivery_saver> {
 
     bool is_empty() const { return entries_.empty(); }
     /// The number of deliveries that only the saver may settle.
-    std::size_t copying_count() const { return copying_count_; }
+    std::size_t taken_count() const { return copying_count_ + waiting_count_; }
     /// Is the delivery one of those?
     bool has_taken_over(delivery_id message) const;
     /// The same, or it waits for the program to take it.
@@ -103,7 +110,19 @@ class delivery_saver : public std::enable_shared_from_this<delivery_saver> {
         seen,    ///< the program has it
         probing, ///< its copy waits for the queue's type
         copying,
+        waiting, ///< a delayed task, for its time or for another try of its copy
         left_to_close,
+    };
+    enum class queue_kind : std::uint8_t { unasked, maybe_quorum, other };
+    struct delay_state {
+        task_format::delay_left left; ///< at its arrival
+        time_point due_at;
+        time_point return_at;
+        bool may_wait_here;
+        task_format::retry_priority priority;
+        asio::steady_timer timer;
+        std::chrono::milliseconds retry_queue{}; ///< of its latest copy
+        bool was_refused = false;
     };
     struct entry {
         std::shared_ptr<const delivery> message;
@@ -116,7 +135,10 @@ class delivery_saver : public std::enable_shared_from_this<delivery_saver> {
         std::string error{};
         std::uint64_t attempt_count = 0;
         callback<const delivery&> on_refused{};
+        std::unique_ptr<delay_state> delay{}; ///< null unless it is a delayed task
 
+        bool holds() const { return !is_given_up && !delay; }
+        bool is_urgent() const { return holds() && attempt_count >= urgent_saving_count; }
         bool is_being_saved() const { return step == state::probing || step == state::copying; }
         bool is_with_owner() const { return step == state::unseen || step == state::seen; }
         bool is_stale() const;
@@ -129,14 +151,24 @@ class delivery_saver : public std::enable_shared_from_this<delivery_saver> {
     void probe_queue_type(session& connection);
     void on_probed(const failure& answer);
     void write_copy(entry& original);
+    copy_order failed_copy_of(const entry& original) const;
+    void on_written(delivery_id message, const failure& fault);
     void on_confirmed(entry& original);
     void on_refused(entry& original, const failure& fault);
     void end_saving(entry& original, state next);
     void forget(const entry& original);
     void update_hold();
     void watch_copies();
+    void make_room() const;
+    static std::string remedy_for(const failure& refusal);
     void report_refusal(const failure& fault, bool may_be_lost);
     void report(log_level level, const std::string& text) const;
+
+    // delivery_saver_delays.cpp
+    void continue_delay(entry& task);
+    void wait_until(entry& task, time_point end);
+    copy_order delay_copy_of(const entry& task) const;
+    void on_delay_refused(entry& task, const failure& fault);
 
     // delivery_saver_closing.cpp
     void end_delivery_wait();
@@ -145,14 +177,18 @@ class delivery_saver : public std::enable_shared_from_this<delivery_saver> {
 
     std::shared_ptr<completion_queue> queue_;
     std::string queue_name_;
+    std::string failed_queue_;
     owner owner_;
-    std::shared_ptr<failed_queue_writer> writer_;
-    limit_watch limit_;
+    std::shared_ptr<copy_writer> writer_;
+    queue_kind kind_ = queue_kind::unasked;
     entry_map entries_;
     std::size_t copying_count_ = 0;
-    std::size_t holding_count_ = 0; ///< of those, the ones that a crash would lose
+    std::size_t holding_count_ = 0; ///< of those, the ones that a crash brings nearer to the limit
+    std::size_t urgent_count_ = 0;  ///< of those
+    std::size_t waiting_count_ = 0;
     asio::steady_timer overdue_timer_;
     bool is_overdue_ = false;
+    bool was_urgent_ = false; ///< when copies were last overdue
     bool is_holding_ = false;
     bool is_probing_ = false;
     bool needs_free_requeue_ = false;

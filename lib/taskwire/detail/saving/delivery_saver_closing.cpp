@@ -15,7 +15,7 @@ constexpr std::chrono::milliseconds delivery_time_max{500};
 
 bool delivery_saver::await_deliveries(callback<> done) {
     const auto deadline = active_at_ + delivery_time_max;
-    if (!has_seen_dead_letter_ || !limit_.is_active() || is_delivery_wait_over_ ||
+    if (!has_seen_dead_letter_ || kind_ == queue_kind::other || is_delivery_wait_over_ ||
         deadline <= now() || !owner_.expects_deliveries())
         return false;
     delivery_waiters_.push_back(std::move(done));
@@ -59,6 +59,8 @@ void delivery_saver::close(operation_id operation, close_callback done) {
         for (auto& [id, each] : entries_)
             if (each.is_with_owner())
                 save(each);
+            else if (each.delay)
+                each.delay->timer.cancel();
     }
     continue_closing();
 }

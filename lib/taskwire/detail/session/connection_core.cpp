@@ -1,5 +1,6 @@
 #include <taskwire/detail/session/connection_core.hpp>
 
+#include <taskwire/detail/async/delivery_hold.hpp>
 #include <taskwire/detail/async/pending_copies.hpp>
 #include <taskwire/detail/session/session.hpp>
 
@@ -30,7 +31,8 @@ void connection_core::start(operation_id operation, close_callback opened) {
 }
 
 void connection_core::cancel(operation_id operation) {
-    behind().cancel(operation);
+    if (!delivery_hold::of(*queue_).cancel(operation))
+        behind().cancel(operation);
 }
 
 void connection_core::open_channel(operation_id operation, channel_callback done) {

@@ -1,12 +1,13 @@
 #pragma once
 
+#include <algorithm>
 #include <chrono>
 #include <optional>
 #include <vector>
 
 /// Delayed tasks. Such a task passes through the retry queues of its work queue, one after another.
-/// Each time it comes back, a worker computes the remaining delay and chooses the next retry queue.
-/// A fixed set of queues can therefore serve any delay.
+/// Each time it comes back, a consumer computes the remaining delay and chooses the next retry
+/// queue. A fixed set of queues can therefore serve any delay.
 namespace taskwire::detail::task_format {
 
 /// The times of the retry queues that delayed tasks use, shortest first. They are fixed, because a
@@ -62,6 +63,10 @@ struct delay_left {
     std::chrono::milliseconds step_max = std::chrono::milliseconds::max();
     std::optional<delay_note> note = {}; // for copies of the task
 
+    /// Where the task waits next, if this much of `time` is left.
+    delay_step next_step(std::chrono::milliseconds left) const {
+        return next_delay_step(std::min(left, step_max));
+    }
     bool may_be_over() const { return step_max <= time; }
 };
 

@@ -113,10 +113,11 @@ class driver {
     /// The messages before it may leave the queue without the program having seen them.
     int first_certain_message() const {
         const int count = manual_.initial_count(0);
-        const bool may_leave = life_.queue.is_near_limit() &&
-                               manual_.delivery_limit() == default_limit &&
-                               (may_have_resubscribed_ ||
-                                (count == default_limit && manual_.saves(/*is_from_get=*/true)));
+        const bool may_leave =
+            life_.queue.is_near_limit() &&
+            (manual_.hides(0, count, /*is_from_get=*/true) ||
+             (may_have_resubscribed_ &&
+              (manual_.delivery_limit() == default_limit || manual_.saves(/*is_from_get=*/true))));
         return may_leave ? life_.queue.first_fresh_message() : 0;
     }
     bool has_unseen_message(int fed_count) {

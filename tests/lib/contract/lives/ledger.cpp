@@ -171,7 +171,9 @@ class ledger {
             return {};
         const auto late_count = std::ranges::count_if(start, past_.events.end(), &event::is_call);
         const auto hidden_count =
-            std::ranges::count(past_.transmissions, default_limit, &transmission::delivery_count);
+            std::ranges::count_if(past_.transmissions, [this](const transmission& sent) {
+                return manual_.hides(sent.message, sent.delivery_count, sent.is_from_get);
+            });
         const auto skipped_count =
             past_.received_count - count_of(event_kind::delivered) - hidden_count;
         finding result{"a drain follows on_drain"};

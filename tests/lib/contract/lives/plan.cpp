@@ -356,7 +356,11 @@ void draw_life_near_limit(dice& random, plan& life) {
 /// Earlier programs have spent all or most attempts of the backlog, or it only looks like that.
 void make_last_attempts(dice& random, plan& life) {
     life.queue = draw_old_backlog(random);
-    life.queue.spent_attempts = default_limit - random.pick<int>({{0, 5}, {1, 3}, {2, 1}});
+    life.queue.spent_attempts = random.pick<int>({{saving_count - 2, 1},
+                                                  {saving_count - 1, 3},
+                                                  {saving_count, 4},
+                                                  {default_limit - 1, 1},
+                                                  {default_limit, 2}});
     if (random.chance(10)) {
         life.queue.delivery_limit = 5 * default_limit;
     } else if (random.chance(10)) {
@@ -370,7 +374,8 @@ void make_last_attempts(dice& random, plan& life) {
 /// The program reads a dead-letter queue.
 void make_dead_letters(dice& random, plan& life) {
     life.queue = draw_old_backlog(random);
-    life.queue.source_limit = default_limit - random.pick<int>({{0, 8}, {1, 1}, {2, 1}});
+    life.queue.source_limit =
+        default_limit - random.pick<int>({{0, 6}, {1, 1}, {2, 1}, {4, 1}, {5, 2}});
     draw_life_near_limit(random, life);
 }
 

@@ -94,6 +94,9 @@ inline constexpr std::uint64_t seed_block_size = 48;
 inline constexpr std::chrono::seconds short_consumer_timeout{6};
 /// The delivery limit of a quorum queue from RabbitMQ 4.0 on.
 inline constexpr int default_limit = 20;
+/// The count at which the manual has a message saved, and that of a dead letter.
+inline constexpr int saving_count = 15;
+inline constexpr int dead_letter_saving_count = 18;
 
 struct queue_plan {
     queue_kind kind = queue_kind::quorum;

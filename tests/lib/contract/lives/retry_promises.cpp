@@ -27,7 +27,7 @@ bool splits_batch(const event& exception) {
 /// requeue includes its time in the prefetch. A consumer timeout shortens any grown pause. The
 /// halves of a batch are tried at once.
 int pause_factor(const plan& life, const event& exception) {
-    constexpr std::array factors{1, 1, 1, 1, 1, 8, 16, 32, 50};
+    constexpr std::array factors{1, 1, 1, 8, 25, 50};
     if (exception.is_in_batch())
         return splits_batch(exception) ? 0 : 1;
     if (life.queue.timeout != timeout_source::none)
@@ -64,7 +64,7 @@ std::optional<finding> retries_pause(const plan& life, const history& past) {
                 early.push_back(entry.message);
         }
     }
-    return finding{"a retry waits for requeue_pause, and longer after five failures",
+    return finding{"a retry waits for requeue_pause, and longer after three failures",
                    list_of("early", early)};
 }
 

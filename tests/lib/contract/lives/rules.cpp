@@ -37,10 +37,13 @@ bool rules::saves(bool is_from_get) const {
            !knows_better;
 }
 
-/// In other queues, the library may have learned that the limit is higher or that there is none.
-bool rules::hides(const event& arrival) const {
-    return saves(arrival.is_from_get) && has_default_limit() && arrival.is_redelivered &&
-           arrival.delivery_count == default_limit;
+bool rules::hides(int message, int delivery_count, bool is_from_get) const {
+    const auto& queue = life_.queue;
+    if (!saves(is_from_get) || queue.kind != queue_kind::quorum)
+        return false;
+    if (queue.source_limit && message < queue.first_fresh_message())
+        return delivery_count >= dead_letter_saving_count && delivery_count <= default_limit;
+    return delivery_count >= saving_count;
 }
 
 bool rules::asks_for_order() const {

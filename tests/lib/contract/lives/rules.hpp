@@ -28,8 +28,8 @@ class rules {
     /// True if the library is to copy a message before the default limit discards it.
     /// The option of a consumer does not apply to basic.get.
     bool saves(bool is_from_get = false) const;
-    /// True if the program must not see this delivery.
-    bool hides(const event& arrival) const;
+    /// True if the program must not see this redelivery.
+    bool hides(int message, int delivery_count, bool is_from_get) const;
 
     /// True if the program has asked for the order of a single active consumer, or declared it.
     bool asks_for_order() const;

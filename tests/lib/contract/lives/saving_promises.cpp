@@ -56,9 +56,10 @@ std::optional<finding> last_attempts_are_hidden(const plan& life, const history&
         return {};
     std::vector<int> seen;
     for (const auto& entry : past.events)
-        if (entry.kind == event_kind::delivered && manual.hides(entry))
+        if (entry.kind == event_kind::delivered && entry.is_redelivered &&
+            manual.hides(entry.message, entry.delivery_count, entry.is_from_get))
             seen.push_back(entry.message);
-    return finding{"the program does not get a message on its last attempt",
+    return finding{"the program does not get a message that is to be saved",
                    list_of("handed over", seen)};
 }
 
@@ -66,8 +67,11 @@ std::optional<finding> copies_have_a_reason(const plan& life, const history& pas
     const rules manual{life, past.broker_version};
     std::set<int> endangered;
     for (const auto& sent : past.transmissions)
-        if (sent.delivery_count >= default_limit && manual.saves(sent.is_from_get))
+        if (sent.delivery_count >= saving_count && manual.saves(sent.is_from_get))
             endangered.insert(sent.message);
+    for (const auto& entry : past.events) // without a wiretap, only the previous delivery shows
+        if (!life.has_wiretap() && entry.is_call() && entry.delivery_count == saving_count - 1)
+            endangered.insert(entry.message);
     std::set<int> abandoned;
     for (const auto& entry : past.events)
         if (entry.kind == event_kind::thrown && manual.fate_after(entry) == fate::copied)

@@ -48,7 +48,7 @@ delivery_number scheduler::on_delivery(const origin& source, task_facts facts, t
 /// second of its delay in the worker.
 void scheduler::delay(task& held_task, state::delayed timers) {
     const auto time_left = std::chrono::ceil<std::chrono::milliseconds>(timers.due_at - now_);
-    const delay_step next = next_delay_step(std::min(time_left, held_task.facts.delay.step_max));
+    const delay_step next = held_task.facts.delay.next_step(time_left);
     if (next.kind == delay_step_kind::none)
         return admit(held_task);
     timers.postpone_at = never;

@@ -1,15 +1,12 @@
-#include <taskwire/detail/saving/failed_queue_writer.hpp>
+#include <taskwire/detail/saving/copy_writer.hpp>
 
 #include <limits>
 #include <utility>
-
-#include <asio/ip/host_name.hpp>
 
 #include <taskwire/detail/publishing/publisher_core.hpp>
 #include <taskwire/detail/saving/delivery_saver.hpp>
 #include <taskwire/detail/session/channel_core.hpp>
 #include <taskwire/detail/session/session.hpp>
-#include <taskwire/detail/task_format/queue_plan.hpp>
 
 namespace taskwire::detail {
 namespace {
@@ -17,10 +14,11 @@ namespace {
 /// How long a copy waits for a connection, and for its confirm: half of RabbitMQ's default
 /// acknowledgement timeout.
 constexpr std::chrono::minutes copy_wait_max{15};
-constexpr std::chrono::seconds writer_idle_time{2};
+/// Delayed tasks come back every ten seconds before they are due.
+constexpr std::chrono::seconds writer_idle_time{15};
 /// The broker logs each refusal, and a program may requeue its message hundreds of times a second.
 constexpr std::chrono::seconds refusal_time{5};
-/// After a lost connection or a deleted failed queue, either of which the copy may have caused.
+/// After a lost connection or a deleted queue, either of which the copy may have caused.
 constexpr unsigned copy_retry_max = 3;
 
 /// The consumers' prefetch limits the copies.
@@ -31,18 +29,6 @@ constexpr publisher_options copy_publishing{
     .on_loss = on_loss::report,
     .report_unread_failures = false};
 
-task_format::failure_note note_for(const failed_message& original) {
-    asio_error ignored;
-    const auto time_s = std::chrono::system_clock::to_time_t(std::chrono::system_clock::now());
-    const delivery& message = *original.message;
-    return {.attempt = task_format::attempt_of(message.properties()) - 1 + original.attempt_count,
-            .error = original.error,
-            .host = asio::ip::host_name(ignored),
-            .failed_at_s = static_cast<std::uint64_t>(time_s),
-            .queue = original.queue,
-            .origin = task_format::origin_of(message)};
-}
-
 void declare_on_side_channel(session& connection, const spec::queue::declare& method,
                              close_callback done) {
     try_on_side_channel(
@@ -51,41 +37,43 @@ void declare_on_side_channel(session& connection, const spec::queue::declare& me
 
 } // namespace
 
-std::shared_ptr<failed_queue_writer> failed_queue_writer::shared_by(completion_queue& queue) {
+std::shared_ptr<copy_writer> copy_writer::shared_by(completion_queue& queue) {
     auto& shared = queue.records();
     if (const auto existing = shared.copies.lock())
-        return std::static_pointer_cast<failed_queue_writer>(existing);
-    auto created = std::make_shared<failed_queue_writer>(queue);
+        return std::static_pointer_cast<copy_writer>(existing);
+    auto created = std::make_shared<copy_writer>(queue);
     shared.copies = created;
     shared.status->has_made_copies = true;
     return created;
 }
 
-failed_queue_writer::failed_queue_writer(completion_queue& queue)
+copy_writer::copy_writer(completion_queue& queue)
     : pending_copies{[this](callback<> done) { flush_and_disconnect(std::move(done)); },
                      [this] { give_up_and_disconnect(); }},
       queue_(queue.shared_from_this()),
       timer_(queue.get_strand()) {}
 
-void failed_queue_writer::add_user(std::weak_ptr<delivery_saver> user) {
+void copy_writer::add_user(std::weak_ptr<delivery_saver> user) {
     std::erase_if(users_, [](const auto& each) { return each.expired(); });
     users_.push_back(std::move(user));
 }
 
-void failed_queue_writer::write(failed_message original, close_callback done) {
-    if (const auto last = refusals_.find(original.queue);
+void copy_writer::write(std::shared_ptr<const delivery> message, std::shared_ptr<session> origin,
+                        copy_order order, close_callback done) {
+    if (const auto last = refusals_.find(order.target.name());
         last != refusals_.end() && now() < last->second.expires_at)
         return queue_->push(
             [fault = last->second.fault, done = std::move(done)]() mutable { done(fault); });
-    waiting_.push_back(std::make_shared<job>(
-        job{std::move(original), std::move(done), deadline_after(copy_wait_max)}));
+    waiting_.push_back(
+        std::make_shared<job>(job{std::move(message), std::move(origin), std::move(order),
+                                  std::move(done), deadline_after(copy_wait_max)}));
     advance();
 }
 
 /// Makes the callback of a preparing step. It calls `next` outside of the session's transition,
 /// unless the writer has left that session by then.
 template <class Function>
-auto failed_queue_writer::on_step_end(const Function& next) {
+auto copy_writer::on_step_end(const Function& next) {
     is_preparing_ = true;
     return
         [weak = weak_from_this(), asked = std::weak_ptr{session_}, next](const auto&... results) {
@@ -102,16 +90,17 @@ auto failed_queue_writer::on_step_end(const Function& next) {
         };
 }
 
-void failed_queue_writer::advance() {
+void copy_writer::advance() {
     while (!waiting_.empty() && !is_preparing_) {
         const auto first = waiting_.front();
-        const auto publisher = publishers_.find(first->original.queue);
+        const auto publisher = publishers_.find(first->target());
         if (has_ended_) {
             finish_first({errc::connection_closed});
         } else if (!session_ || session_->has_ended()) {
             connect();
         } else if (publisher == publishers_.end() || publisher->second->why_ended().get()) {
-            check_failed_queue(first->original.queue);
+            first->order.needs_planned_arguments ? declare_queue(first->order)
+                                                 : check_queue(first->target());
         } else {
             waiting_.pop_front();
             publish(*publisher->second, first);
@@ -123,7 +112,7 @@ void failed_queue_writer::advance() {
 
 // --- connecting and declaring
 
-void failed_queue_writer::connect() {
+void copy_writer::connect() {
     publishers_.clear();
     const auto& make_session = queue_->records().make_second_session;
     session_ = make_session ? make_session() : nullptr;
@@ -140,10 +129,10 @@ void failed_queue_writer::connect() {
 
 /// If the delivery's connection is gone too, the broker is probably down, and may have discarded
 /// the message. A client then keeps trying, because it has the only copy.
-void failed_queue_writer::on_connect_failed(const failure& fault) {
+void copy_writer::on_connect_failed(const failure& fault) {
     const bool may_reconnect = std::exchange(owns_session_, false);
     const job& first = *waiting_.front();
-    session_ = first.original.origin->has_ended() ? nullptr : first.original.origin;
+    session_ = first.origin->has_ended() ? nullptr : first.origin;
     if (session_)
         return;
     if (!may_reconnect || now() >= first.deadline)
@@ -158,13 +147,12 @@ void failed_queue_writer::on_connect_failed(const failure& fault) {
     });
 }
 
-/// A user who may not check the queue may still be allowed to publish to it.
-void failed_queue_writer::check_failed_queue(const std::string& queue) {
-    const auto name = task_format::failed_queue_of(queue);
-    declare_on_side_channel(*session_, {.queue = name, .passive = true, .durable = false},
+/// A user who may not check or declare a queue may still be allowed to publish to it.
+void copy_writer::check_queue(const std::string& queue) {
+    declare_on_side_channel(*session_, {.queue = queue, .passive = true, .durable = false},
                             on_step_end([this, queue](const failure& fault) {
                                 if (fault.code == reply_code::not_found)
-                                    declare_failed_queue(queue);
+                                    declare_queue(waiting_.front()->order);
                                 else if (!fault || fault.code == reply_code::access_refused)
                                     open_publisher_for(queue);
                                 else
@@ -172,22 +160,23 @@ void failed_queue_writer::check_failed_queue(const std::string& queue) {
                             }));
 }
 
-void failed_queue_writer::declare_failed_queue(const std::string& queue) {
-    const auto plan =
-        task_format::plan_failed_queue(task_format::failed_queue_of(queue), session_->facts());
-    declare_on_side_channel(*session_, {.queue = plan.name(), .arguments = plan.arguments()},
-                            on_step_end([this, queue](const failure& fault) {
-                                const bool exists_by_now =
-                                    reason_of(fault).text.find("inequivalent arg") !=
-                                    std::string::npos;
-                                if (!fault || exists_by_now)
-                                    open_publisher_for(queue);
-                                else
-                                    on_step_failed(fault);
-                            }));
+/// A retry queue with other arguments could lose a task.
+void copy_writer::declare_queue(const copy_order& order) {
+    const auto on_answer = [this, queue = order.target.name(),
+                            is_strict = order.needs_planned_arguments](const failure& fault) {
+        const bool is_usable = is_strict ? fault.code == reply_code::access_refused
+                                         : reason_of(fault).text.contains("inequivalent arg");
+        if (!fault || is_usable)
+            open_publisher_for(queue);
+        else
+            on_step_failed(fault);
+    };
+    declare_on_side_channel(*session_,
+                            {.queue = order.target.name(), .arguments = order.target.arguments()},
+                            on_step_end(on_answer));
 }
 
-void failed_queue_writer::open_publisher_for(const std::string& queue) {
+void copy_writer::open_publisher_for(const std::string& queue) {
     open_publisher(*session_, copy_publishing, 0,
                    on_step_end([this, queue](const failure& fault, const auto& publisher) {
                        if (fault)
@@ -197,12 +186,12 @@ void failed_queue_writer::open_publisher_for(const std::string& queue) {
                    }));
 }
 
-void failed_queue_writer::on_step_failed(const failure& fault) {
+void copy_writer::on_step_failed(const failure& fault) {
     if (session_->has_ended() && waiting_.front()->retry_count++ < copy_retry_max)
         return;
-    const auto queue = waiting_.front()->original.queue;
+    const auto queue = waiting_.front()->target();
     for (const auto& each : std::exchange(waiting_, {}))
-        if (each->original.queue == queue)
+        if (each->target() == queue)
             finish(each, fault);
         else
             waiting_.push_back(each);
@@ -210,15 +199,13 @@ void failed_queue_writer::on_step_failed(const failure& fault) {
 
 // --- publishing
 
-void failed_queue_writer::publish(publisher_core& publisher, const job_ptr& next) {
-    const failed_message& original = next->original;
+void copy_writer::publish(publisher_core& publisher, const job_ptr& next) {
     if (!next->copy)
-        next->copy.emplace(original.message->properties(), note_for(original), uuids_.next(),
-                           session_->login().credentials.user);
-    const auto name = task_format::failed_queue_of(original.queue);
+        next->copy = next->order.make_copy(next->message->properties(), uuids_.next(),
+                                           session_->login().credentials.user);
     ++unconfirmed_count_;
-    publisher.publish({.routing_key = name}, next->copy->properties(),
-                      offered_body{original.message->body()}, 0,
+    publisher.publish({.routing_key = next->target()}, next->copy->properties(),
+                      offered_body{next->message->body()}, 0,
                       [weak = weak_from_this(), next](publish_outcome&& outcome) {
                           if (const auto self = weak.lock())
                               self->queue_->push([self, next, outcome = std::move(outcome)] {
@@ -227,7 +214,7 @@ void failed_queue_writer::publish(publisher_core& publisher, const job_ptr& next
                       });
 }
 
-void failed_queue_writer::on_outcome(const job_ptr& sent, const publish_outcome& outcome) {
+void copy_writer::on_outcome(const job_ptr& sent, const publish_outcome& outcome) {
     --unconfirmed_count_;
     const bool is_queue_gone = outcome.status() == publish_outcome::kind::returned;
     const bool is_connection_gone = !session_ || session_->has_ended();
@@ -240,25 +227,26 @@ void failed_queue_writer::on_outcome(const job_ptr& sent, const publish_outcome&
     else
         finish(sent, failure_with(outcome.code(), outcome.text()));
     if (is_queue_gone)
-        if (const auto publisher = publishers_.extract(sent->original.queue))
+        if (const auto publisher = publishers_.extract(sent->target()))
             publisher.mapped()->release({});
     advance();
 }
 
-void failed_queue_writer::finish(const job_ptr& ended, const failure& fault) {
-    if (fault.code == reply_code::access_refused || fault.code == reply_code::precondition_failed)
-        refusals_[ended->original.queue] = {fault, deadline_after(refusal_time)};
+void copy_writer::finish(const job_ptr& ended, const failure& fault) {
+    if (fault.code == reply_code::access_refused || fault.code == reply_code::precondition_failed ||
+        fault.code == reply_code::no_route)
+        refusals_[ended->target()] = {fault, deadline_after(refusal_time)};
     queue_->push([ended, fault] { ended->done(fault); });
 }
 
-void failed_queue_writer::finish_first(const failure& fault) {
+void copy_writer::finish_first(const failure& fault) {
     finish(waiting_.front(), fault);
     waiting_.pop_front();
 }
 
 // --- ending
 
-void failed_queue_writer::flush_and_disconnect(callback<> done) {
+void copy_writer::flush_and_disconnect(callback<> done) {
     const auto user_count = std::make_shared<std::size_t>(1);
     const auto on_user_flushed = [weak = weak_from_this(), user_count,
                                   done = std::make_shared<callback<>>(std::move(done))] {
@@ -277,7 +265,7 @@ void failed_queue_writer::flush_and_disconnect(callback<> done) {
     on_user_flushed();
 }
 
-void failed_queue_writer::give_up_and_disconnect() {
+void copy_writer::give_up_and_disconnect() {
     has_ended_ = true;
     for (const auto& each : std::vector(users_))
         if (const auto user = each.lock())
@@ -286,7 +274,7 @@ void failed_queue_writer::give_up_and_disconnect() {
 }
 
 /// A blocked connection would not get an answer to its close.
-void failed_queue_writer::disconnect(callback<> done) {
+void copy_writer::disconnect(callback<> done) {
     timer_.cancel();
     is_preparing_ = false;
     while (!waiting_.empty())
@@ -305,7 +293,7 @@ void failed_queue_writer::disconnect(callback<> done) {
     });
 }
 
-void failed_queue_writer::disconnect_when_idle() {
+void copy_writer::disconnect_when_idle() {
     timer_.expires_after(writer_idle_time);
     timer_.async_wait([self = shared_from_this()](std::error_code stopped) {
         if (stopped || !self->session_)

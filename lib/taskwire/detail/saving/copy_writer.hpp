@@ -1,6 +1,7 @@
 #pragma once
 
 #include <deque>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -13,6 +14,7 @@
 #include <taskwire/detail/async/completions.hpp>
 #include <taskwire/detail/async/pending_copies.hpp>
 #include <taskwire/detail/task_format/message_id.hpp>
+#include <taskwire/detail/task_format/queue_plan.hpp>
 #include <taskwire/detail/task_format/task_copy.hpp>
 #include <taskwire/proto/growing_pause.hpp>
 #include <taskwire/publish_outcome.hpp>
@@ -21,42 +23,48 @@ namespace taskwire::detail {
 
 class delivery_saver;
 
-/// A message for the failed queue of the queue that has delivered it.
-struct failed_message {
-    std::shared_ptr<const delivery> message;
-    std::string queue;
-    std::string error; ///< one line; its first word is the reason
-    std::uint64_t attempt_count = 1;
-    std::shared_ptr<session> origin; ///< the connection that has delivered it
+/// Where a message is copied to, and how.
+struct copy_order {
+    task_format::planned_queue target;
+    /// Otherwise an existing queue is used as it is.
+    bool needs_planned_arguments = false;
+    std::function<task_format::task_copy(const spec::basic::properties&, std::string_view id,
+                                         std::string_view login)>
+        make_copy;
 };
 
-/// Publishes copies to `QUEUE.failed` as the worker does, for all consumers of a client or of a
-/// plain connection. It uses an existing failed queue as it is, and otherwise declares it.
+/// Publishes copies to failed and retry queues as the worker does, for all consumers of a client or
+/// of a plain connection. It declares a queue that is missing.
 ///
 /// A client's copies take a second connection, because a resource alarm blocks a connection that
 /// publishes, and its acknowledgements with it. That connection exists only while it is needed. If
 /// there can be none, the copies take the connection of their delivery.
 /// *Lifetimes*: kept alive by its users, and by its timer while it has a connection.
 /// *Thread safety*: only on the strand.
-class failed_queue_writer final : public pending_copies,
-                                  public std::enable_shared_from_this<failed_queue_writer> {
+class copy_writer final : public pending_copies, public std::enable_shared_from_this<copy_writer> {
   public:
     /// The one writer of all that share this queue.
-    static std::shared_ptr<failed_queue_writer> shared_by(completion_queue& queue);
-    explicit failed_queue_writer(completion_queue& queue);
+    static std::shared_ptr<copy_writer> shared_by(completion_queue& queue);
+    explicit copy_writer(completion_queue& queue);
 
     /// `flush` and `give_up` begin with the users.
     void add_user(std::weak_ptr<delivery_saver> user);
     /// Calls back, outside of any transition, when the copy is confirmed or cannot be made.
-    void write(failed_message original, close_callback done);
+    /// `origin` has delivered the message.
+    void write(std::shared_ptr<const delivery> message, std::shared_ptr<session> origin,
+               copy_order order, close_callback done);
 
   private:
     struct job {
-        failed_message original;
+        std::shared_ptr<const delivery> message;
+        std::shared_ptr<session> origin;
+        copy_order order;
         close_callback done;
         time_point deadline;
         std::optional<task_format::task_copy> copy{};
         unsigned retry_count = 0;
+
+        const std::string& target() const { return order.target.name(); }
     };
     struct refusal {
         failure fault;
@@ -69,8 +77,8 @@ class failed_queue_writer final : public pending_copies,
     void advance();
     void connect();
     void on_connect_failed(const failure& fault);
-    void check_failed_queue(const std::string& queue);
-    void declare_failed_queue(const std::string& queue);
+    void check_queue(const std::string& queue);
+    void declare_queue(const copy_order& order);
     void open_publisher_for(const std::string& queue);
     void on_step_failed(const failure& fault);
     void publish(publisher_core& publisher, const job_ptr& next);
@@ -86,8 +94,8 @@ class failed_queue_writer final : public pending_copies,
     std::vector<std::weak_ptr<delivery_saver>> users_;
     std::shared_ptr<session> session_;
     bool owns_session_ = false;
-    std::map<std::string, std::shared_ptr<publisher_core>> publishers_; ///< by source queue
-    std::map<std::string, refusal> refusals_; ///< the last one of each source queue
+    std::map<std::string, std::shared_ptr<publisher_core>> publishers_; ///< by target
+    std::map<std::string, refusal> refusals_; ///< the last one of each target
     std::deque<job_ptr> waiting_;
     std::size_t unconfirmed_count_ = 0;
     bool is_preparing_ = false; ///< a connection or a publisher for the first waiting job
