@@ -24,7 +24,7 @@ add_library(taskwire_proto STATIC
     taskwire/proto/ledger.cpp
     taskwire/proto/publish_window.cpp
     taskwire/proto/recovery.cpp
-    taskwire/proto/refusal.cpp
+    taskwire/proto/refusal.cpp taskwire/proto/rejection.cpp
     taskwire/proto/sasl.cpp
     taskwire/proto/silent_node.cpp
     taskwire/proto/subscription.cpp

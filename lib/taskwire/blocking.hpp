@@ -319,7 +319,8 @@ class client {
 
     /// Makes `next` and `next_within` of all its consumers return nothing, from now on, and `run`
     /// return after its present handler. All else goes on, so work in hand can be finished and
-    /// acknowledged. Not for signal handlers.
+    /// acknowledged; waits for confirms share `connect_options::flush_timeout`. Not for signal
+    /// handlers.
     void request_stop() const;
     [[nodiscard]] bool stop_requested() const;
     /// Replaces the handlers of these signals: the first signal does `request_stop`, a further one

@@ -193,6 +193,10 @@ client::client(const client_options& options, const timing& times)
                                                                 std::move(adopted), &context.host)};
     auto& core = state_->core();
     state_->status = core.queue().records().status;
+    context.loop.on_stop([weak = core.weak_from_this()] {
+        if (const auto alive = weak.lock())
+            alive->on_stop_requested();
+    });
     failure fault;
     if (!call.await(core, std::bind_front(&client_core::start, &core),
                     [&](const failure& outcome) { fault = outcome; }))

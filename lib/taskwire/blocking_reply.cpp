@@ -18,8 +18,7 @@ bool is_rejected(const publish_outcome& outcome) {
     const auto code = outcome.code();
     if (outcome.status() != publish_outcome::kind::refused)
         return outcome.status() == publish_outcome::kind::nacked;
-    return code == reply_code::precondition_failed || code == errc::string_too_long ||
-           code == errc::header_exceeds_frame_max;
+    return code == reply_code::precondition_failed || proto::is_invalid_message(code);
 }
 
 publish_outcome not_sent(errc code, std::string text) {

@@ -139,7 +139,7 @@ template <class Body, class Token>
 auto channel::publish(const spec::basic::publish& method, const spec::basic::properties& properties,
                       Body&& body, Token&& token) const {
     if constexpr (detail::plain_handler<Token, void(std::error_code)>) {
-        if (handle_.core()->queue().on_strand())
+        if (handle_.core()->queue().on_strand() && !detail::has_invalid_expiration(properties))
             return detail::start_here(
                 std::decay_t<Token>{std::forward<Token>(token)}, handle_.core(),
                 [&](detail::channel_core& self, detail::operation_id, auto done) {

@@ -19,6 +19,12 @@ uri parse_one(std::string_view text) {
     uri parsed;
     if (const auto fault = parse_uri(text, parsed))
         throw std::system_error{errc::bad_uri, fault.message};
+    constexpr std::uint32_t timeout_min_ms = 100; // some clients count seconds there
+    if (const auto timeout_ms = parsed.query.connection_timeout_ms;
+        timeout_ms && *timeout_ms < timeout_min_ms)
+        throw std::system_error{
+            errc::bad_uri, "connection_timeout is in milliseconds, and must be at least " +
+                               std::to_string(timeout_min_ms) + "; for seconds, add three zeros"};
     return parsed;
 }
 
@@ -79,7 +85,12 @@ connect_options connect_options::from_uri(std::string_view uris) {
         if (tls_request.empty())
             tls_request = parsed.query.tls_request;
     }
-    if (!tls_request.empty() && std::ranges::none_of(result.endpoints, &endpoint::tls))
+    const bool has_tls = std::ranges::any_of(result.endpoints, &endpoint::tls);
+    if (has_tls && !std::ranges::all_of(result.endpoints, &endpoint::tls))
+        throw std::system_error{errc::bad_uri,
+                                "these URLs mix amqps:// and amqp://, which would send the "
+                                "password unencrypted; use amqps:// in all of them"};
+    if (!tls_request.empty() && !has_tls)
         throw std::system_error{
             errc::bad_uri,
             "the parameter '" + tls_request +

@@ -86,8 +86,9 @@ class connect_options {
 
     /// A client or a publisher that ends first waits for the messages that were published before.
     /// It waits while confirms keep arriving, and gives up after this time without one, connected
-    /// or not. This applies to `close`, the last handle, destructors and `std::exit`.
-    std::chrono::milliseconds flush_timeout{30'000};
+    /// or not. This applies to `close`, the last handle, destructors and `std::exit`. After a
+    /// blocking client's `request_stop`, all waits for confirms share this time, unless it is zero.
+    std::chrono::milliseconds flush_timeout{27'000};
 
     /// False turns `consumer_options::save_at_delivery_limit` off for all consumers, and for a
     /// client's basic.get.

@@ -9,6 +9,7 @@
 #include <taskwire/detail/async/unread_failures.hpp>
 #include <taskwire/detail/session/outgoing.hpp>
 #include <taskwire/proto/publish_window.hpp>
+#include <taskwire/proto/refusal.hpp>
 
 namespace taskwire {
 
@@ -25,8 +26,8 @@ void end_with_copy(observation<publish_outcome>& observation, const publish_outc
 
 /// The outcome of a published message: always one of the five of `proto::outcome`.
 ///
-/// `status`, `confirmed`, `code`, `text`, printing and `publish_again` read an outcome and its
-/// copies: see `publisher_options::report_unread_failures`.
+/// `status`, `confirmed`, `retryable`, `code`, `text`, printing and `publish_again` read an outcome
+/// and its copies: see `publisher_options::report_unread_failures`.
 class publish_outcome {
   public:
     using kind = proto::outcome;
@@ -46,8 +47,15 @@ class publish_outcome {
     /// The same as `status`.
     kind what() const { return status(); }
     bool confirmed() const { return status() == kind::confirmed; }
-    /// It was sent again after a loss, so the broker may have it twice: see
-    /// `on_loss::publish_again`.
+    /// Can publishing the same message again succeed, on this publisher or another one? False if it
+    /// is confirmed, or if the message or the broker's configuration has to change first.
+    bool retryable() const {
+        if (status() != kind::refused)
+            return kind_ == kind::nacked || kind_ == kind::unknown;
+        return !(details_ && details_->is_blamed) && !proto::is_invalid_message(code_);
+    }
+    /// It was sent again after a lost connection or another message's rejection, so the broker may
+    /// have it twice: see `on_loss::publish_again`.
     bool may_be_duplicated() const { return may_be_duplicated_; }
     std::error_code code() const {
         mark_read();
@@ -71,6 +79,7 @@ class publish_outcome {
         std::string text;
         std::unique_ptr<detail::outgoing> message; ///< for `publisher::publish_again`
         std::unique_ptr<detail::failure_notice> notice;
+        bool is_blamed = false; ///< by the broker, for the end of a channel
     };
 
     void mark_read() const {

@@ -72,7 +72,8 @@ std::string_view name_of(detail::name_tag /*tag*/, errc value) {
                                    "dial_failed",
                                    "handler_failed",
                                    "confirms_missed",
-                                   "messages_unconfirmed"});
+                                   "messages_unconfirmed",
+                                   "invalid_expiration"});
 }
 
 std::string_view spec::name_of(detail::name_tag /*tag*/, reply_code value) {

@@ -125,6 +125,8 @@ const char* text_of(errc code) {
         return "the node confirms nothing, and may be cut off from its cluster";
     case errc::messages_unconfirmed:
         return "messages were not confirmed";
+    case errc::invalid_expiration:
+        return "the expiration is not a whole number of milliseconds";
     }
     return "unknown taskwire error";
 }

@@ -77,6 +77,9 @@ enum class errc {
     handler_failed,
     confirms_missed,
     messages_unconfirmed,
+
+    // Codes keep their numbers, so later ones follow here.
+    invalid_expiration,
 };
 /// The enumerator's name, for `to_string` and `operator<<`.
 std::string_view name_of(detail::name_tag, errc value);

@@ -34,8 +34,9 @@ struct publisher_options {
     std::chrono::milliseconds confirm_timeout{150'000};
     /// `publish_again` keeps a copy of every unconfirmed message; the limits above bound it.
     taskwire::on_loss on_loss = taskwire::on_loss::automatic;
-    /// How often a message is sent again after losses that it may have caused: the broker blamed a
-    /// publish, or had answered none on that connection. Other losses are not counted.
+    /// How often a message is sent again after losses that it may have caused: the broker failed on
+    /// a publish, or had answered none on that connection. Other losses are not counted, nor is
+    /// the search for a message that the broker does not accept.
     std::uint32_t republish_max = 3;
     /// An outcome other than `confirmed` that is destroyed unread goes to the log, or else to
     /// stderr, and fails the next `close` of the publisher or its client.

@@ -56,14 +56,14 @@ std::optional<peer> accept_before(server& at, steady_clock::time_point end) {
 
 TEST_SUITE("hostile-breach") {
     TEST_CASE("a server that closes at each first publish is called less and less often") {
-        // The long form takes a minute and has the default pauses; here all is 50 times faster.
+        // The long form takes a minute; here all is 50 times faster.
         const int haste = is_long_run() ? 1 : 50;
         client_thread runner;
         server listener;
         client_options options;
         options.connect = options_for(listener.port());
         options.recovery.pause_first /= haste;
-        options.recovery.pause_max /= haste;
+        options.recovery.pause_max = 30'000ms / haste; // leaves the pauses room to grow
         options.recovery.stable_after /= haste;
         options.seed = 1;
         options.connect.flush_timeout = 0ms;

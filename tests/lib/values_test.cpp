@@ -165,10 +165,25 @@ TEST_CASE("URIs without TLS are refused if a parameter asks for it") {
         const std::string problem = "'" + query.substr(0, query.find('=')) + "' asks for TLS";
         for (const std::string& uris : {plain, "amqp://mq2," + plain})
             CHECK_THROWS_WITH(connect_options::from_uri(uris), doctest::Contains(problem.c_str()));
-        CHECK(connect_options::from_uri(plain + ",amqps://mq2").endpoints.size() == 2);
     }
     for (const std::string query : {"ssl=false", "ssl=0", "verify=verify_none", "heartbeat=5"})
         CHECK_FALSE(connect_options::from_uri("amqp://mq1?" + query).endpoints[0].tls);
+}
+
+TEST_CASE("a list of URIs is refused if only some of them have TLS") {
+    using taskwire::connect_options;
+    for (const char* uris : {"amqps://ann:secret@a,amqp://b", "amqp://a,amqps://b,amqp://c"})
+        CHECK_THROWS_WITH(connect_options::from_uri(uris), doctest::Contains("mix amqps://"));
+    CHECK(connect_options::from_uri("amqps://a,amqps://b").endpoints.size() == 2);
+}
+
+TEST_CASE("a connection_timeout that looks like seconds is refused") {
+    using taskwire::connect_options;
+    for (const char* uris :
+         {"amqp://a?connection_timeout=3", "amqp://a,amqp://b?connection_timeout=99"})
+        CHECK_THROWS_WITH(connect_options::from_uri(uris), doctest::Contains("in milliseconds"));
+    CHECK(connect_options::from_uri("amqp://a?connection_timeout=100").connect_timeout.count() ==
+          100);
 }
 
 TEST_CASE("a body is whatever a string view accepts") {

@@ -27,7 +27,7 @@ taskwire_proto_test(publish machine publish_test.cpp confirm_test.cpp return_tes
 taskwire_proto_test(consume machine consume_test.cpp cancel_test.cpp content_test.cpp bulk_test.cpp
     fault_test.cpp limit_test.cpp merged_acks_test.cpp delayed_acks_test.cpp)
 taskwire_proto_test(window memory flush_wait_test.cpp publish_window_test.cpp publish_loss_test.cpp
-    ../support/allocations.cpp)
+    rejection_test.cpp ../support/allocations.cpp)
 taskwire_proto_test(walk machine walk_test.cpp)
 taskwire_proto_test(allocation memory allocation_test.cpp ../support/allocations.cpp)
 

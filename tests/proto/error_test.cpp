@@ -12,7 +12,7 @@ using taskwire::reply_code;
 TEST_CASE("every errc has a text of its own") {
     // The enumeration has no gaps: the last one is named here.
     std::set<std::string> texts;
-    for (int value = 1; value <= static_cast<int>(errc::messages_unconfirmed); ++value) {
+    for (int value = 1; value <= static_cast<int>(errc::invalid_expiration); ++value) {
         const auto code = make_error_code(static_cast<errc>(value));
         CAPTURE(value);
         CHECK(code.message() != "unknown taskwire error");
@@ -20,7 +20,7 @@ TEST_CASE("every errc has a text of its own") {
         CHECK(texts.insert(code.message()).second);
     }
     CHECK(taskwire::taskwire_category().message(0) == "unknown taskwire error");
-    CHECK(taskwire::taskwire_category().message(static_cast<int>(errc::messages_unconfirmed) + 1) ==
+    CHECK(taskwire::taskwire_category().message(static_cast<int>(errc::invalid_expiration) + 1) ==
           "unknown taskwire error");
 }
 

@@ -30,4 +30,21 @@ TEST_CASE("a flush lasts while answers come, and gives up after its timeout with
     CHECK(flush.deadline() == never);
 }
 
+TEST_CASE("the shared time runs only during a flush, and each answer restarts it") {
+    using namespace std::chrono_literals;
+    constexpr time_point stop{1h};
+    proto::shared_flush_time time{27s, /*flush_count=*/1, stop};
+    time.on_flush_started(stop + 5s);
+    time.on_flush_ended(stop + 7s);
+    CHECK(time.deadline() == stop + 27s);
+    time.on_flush_ended(stop + 10s);
+    time.on_flush_started(stop + 100s);
+    CHECK(time.deadline() == stop + 117s);
+    time.on_flush_ended(stop + 118s);
+    time.on_flush_started(stop + 200s);
+    CHECK(time.deadline() == stop + 200s);
+    time.on_answer(stop + 200s);
+    CHECK(time.deadline() == stop + 227s);
+}
+
 } // namespace taskwire::test

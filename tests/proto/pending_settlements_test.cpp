@@ -295,7 +295,7 @@ TEST_CASE("the credit that was unused at a cancel holds a later settlement back"
     CHECK_FALSE(holds_back(250, 219));
 }
 
-TEST_CASE("a close that times out says whether a blocked broker has left acknowledgements unread") {
+TEST_CASE("a close that times out says whether the broker may have left acknowledgements unread") {
     using namespace std::chrono_literals;
     const auto blocked = method(0, spec::connection::blocked{"memory"});
     auto talk = acknowledged(1);
@@ -317,8 +317,13 @@ TEST_CASE("a close that times out says whether a blocked broker has left acknowl
         talk.pass(1001ms).server(blocked).event("blocked ...");
         begin_close();
     }
-    SUBCASE("or without a block") {
+    SUBCASE("without a block, if the broker has been silent since") {
+        talk.pass(2s);
+        begin_close();
+    }
+    SUBCASE("but not if it was alive a second later") {
         is_unread = false;
+        talk.pass(1001ms).server(method(0, spec::connection::unblocked{})).event("unblocked");
         begin_close();
     }
     talk.pass(5s).event("closed ...");

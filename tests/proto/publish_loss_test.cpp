@@ -60,12 +60,6 @@ TEST_CASE("a message that the broker rejects is refused if it was alone and sent
         CHECK(with.ended() == words{"alone refused"});
 
         with.open();
-        with.publish("1");
-        with.publish("2");
-        with.lose_channel(rejection);
-        CHECK(with.ended() == words{"1 unknown", "2 unknown"});
-
-        with.open();
         with.publish("twice");
         with.lose();
         with.open();
@@ -75,8 +69,10 @@ TEST_CASE("a message that the broker rejects is refused if it was alone and sent
 }
 
 TEST_CASE("a lone message stays unknown if the broker's error is not about it") {
-    for (const auto& reason : {blamed(reply_code::internal_error, "INTERNAL_ERROR"),
-                               blamed(reply_code::access_refused, "the token has expired")}) {
+    for (const auto& reason :
+         {blamed(reply_code::internal_error, "INTERNAL_ERROR"),
+          blamed(reply_code::access_refused, "the token has expired"),
+          blamed(reply_code::access_refused, "backend ldap returned an error")}) {
         publishing with;
         with.publish("alone");
         with.lose_channel(reason);
@@ -198,7 +194,7 @@ TEST_CASE("a repeat is reported, unless the broker has discarded the first copy"
     CHECK_FALSE(with.window.may_be_duplicated(2));
 }
 
-TEST_CASE("when the broker blames a publish and does not say which, none goes out again") {
+TEST_CASE("when the broker fails on a publish without rejecting it, none goes out again") {
     publishing with{again()};
     with.publish("1");
     with.publish("2", 1, true);
@@ -206,8 +202,7 @@ TEST_CASE("when the broker blames a publish and does not say which, none goes ou
         with.lose(blamed(reply_code::internal_error, "INTERNAL_ERROR"));
     }
     SUBCASE("channel") {
-        with.lose_channel(
-            blamed(reply_code::precondition_failed, "PRECONDITION_FAILED - message size"));
+        with.lose_channel(blamed(reply_code::access_refused, "the token has expired"));
     }
     CHECK(with.ended() == words{"1 unknown", "2 unknown"});
 }

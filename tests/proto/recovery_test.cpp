@@ -13,6 +13,15 @@
 using namespace taskwire;
 using namespace taskwire::test;
 
+TEST_CASE("by default, a broker that is back is tried within five seconds") {
+    owner client;
+    client.next(on::start{});
+    for (int round = 0; round < 1'000; ++round) {
+        CHECK(client.pass(client.fails()) < 5s);
+        client.next(on::timer{});
+    }
+}
+
 TEST_CASE("connect, replay, done") {
     owner o;
     CHECK(o.machine.state() == recovery_state::idle);
@@ -23,7 +32,9 @@ TEST_CASE("connect, replay, done") {
 }
 
 TEST_CASE("after a loss the first attempt is at once, the next ones after jittered pauses") {
-    owner o;
+    recovery_options options;
+    options.pause_max = 30s;
+    owner o{options};
     o.next(on::start{});
     o.establishes();
     o.now += 5s;

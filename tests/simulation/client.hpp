@@ -124,6 +124,7 @@ class client {
     static void execute(const restoring::renew_queue& action, time_point now);
     static void execute(const restoring::warn_of_unguarded& action, time_point now);
     static void execute(const restoring::warn_of_interruptions& /*action*/, time_point /*now*/) {}
+    static void execute(const restoring::warn_of_outage& /*action*/, time_point /*now*/) {}
     void judge_patience(time_point now);
 
     // client_setup.cpp: what the application declares

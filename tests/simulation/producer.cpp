@@ -5,6 +5,7 @@
 #include <utility>
 
 #include <simulation/client.hpp>
+#include <taskwire/proto/rejection.hpp>
 
 namespace taskwire::simulation {
 
@@ -43,7 +44,7 @@ void producer::start(proto::channel_id channel, time_point now) {
     channel_ = channel;
     is_selected_ = true;
     selected_at_ = now;
-    last_sent_ = last_sequence_ = 0;
+    last_sent_ = last_sequence_ = first_bad_ = 0;
     has_answers_ = false;
     window_.on_opened(now);
     send_waiting();
@@ -73,15 +74,22 @@ void producer::hand_over(time_point now) {
                                              slips && now < options_->faults_end};
     const flight added{.task = task,
                        .immediate = what.is_immediate,
+                       .flaw = draw_defect(now),
                        .open_before = open_for(now),
                        .added_at = now};
     if (window_.admits(what.size) && may_publish()) {
-        if (const auto sequence = publish(task, what.is_immediate); sequence != 0)
+        if (const auto sequence = publish(added); sequence != 0)
             return enter(window_.add_sent(what, sequence, now), added, sequence);
     }
     if (!window_.may_wait(what.size))
         return try_later(task, now);
     enter(window_.add(what, now), added, 0);
+}
+
+producer::defect producer::draw_defect(time_point now) {
+    if (now >= options_->faults_end || !roll_->chance(options_->bad_message))
+        return defect::none;
+    return roll_->chance(50) ? defect::exchange : defect::property;
 }
 
 void producer::enter(proto::ticket which, flight added, std::uint64_t sequence) {
@@ -102,7 +110,7 @@ void producer::send_waiting() {
         if (!next)
             return;
         auto& each = flights_[*next];
-        const auto sequence = publish(each.task, each.immediate);
+        const auto sequence = publish(each);
         if (sequence == 0)
             return;
         window_.sent(*next, sequence);
@@ -110,18 +118,26 @@ void producer::send_waiting() {
     }
 }
 
+spec::basic::publish producer::method_of(const flight& message) {
+    return {.exchange = message.flaw == defect::exchange ? "absent" : "in",
+            .routing_key = "jobs",
+            .mandatory = true,
+            .immediate = message.immediate};
+}
+
 /// Returns its sequence number; 0: the channel is closing.
-std::uint64_t producer::publish(std::uint32_t task, bool immediate) {
+std::uint64_t producer::publish(const flight& message) {
+    const auto task = message.task;
     auto& known = book_->tasks[task];
     char id[12];
     const auto* id_end = std::to_chars(id, id + sizeof id, task).ptr;
-    const spec::basic::properties properties{
+    spec::basic::properties properties{
         .delivery_mode = std::uint8_t{2},
         .message_id = std::string_view{id, static_cast<std::size_t>(id_end - id)}};
-    const auto result = owner_->machine().publish(
-        channel_,
-        {.exchange = "in", .routing_key = "jobs", .mandatory = true, .immediate = immediate},
-        properties, body_of(task, known.body_size));
+    if (message.flaw == defect::property)
+        properties.expiration = "-1";
+    const auto result = owner_->machine().publish(channel_, method_of(message), properties,
+                                                  body_of(task, known.body_size));
     if (result.error) {
         check(result.error == errc::channel_closed && !owner_->machine().is_open(channel_),
               "a publish is refused only when its channel is on its way out");
@@ -141,6 +157,8 @@ void producer::note_sent(flight& which, std::uint64_t sequence) {
     check(which.losses <= options_->publishing.republish_max,
           "what may cost its connection goes out again a few times only");
     which.sequence = sequence;
+    if (which.flaw != defect::none && first_bad_ == 0)
+        first_bad_ = sequence;
     ++which.sent;
     check(window_.unconfirmed_count() <= options_->publishing.unconfirmed_count_max,
           "the window bounds what is unconfirmed");
@@ -218,7 +236,8 @@ void producer::take_outcomes(cause why, time_point now) {
             confirm(each.task);
         else
             try_later(each.task, now);
-        if (ended->what == proto::outcome::refused && why == cause::loss && !each.immediate)
+        if (ended->what == proto::outcome::refused && why == cause::loss && !each.immediate &&
+            !is_rejection())
             book_->tasks[each.task].body_size = options_->message_size_max;
     }
 }
@@ -250,9 +269,16 @@ void producer::judge_outcome(const flight& ended, proto::outcome what, cause why
     check(waited == confirm_timeout, "the time to be confirmed is kept, outages not counted");
 }
 
+bool producer::is_rejection() const {
+    return loss_.method == spec::basic::publish::id &&
+           (loss_.code == reply_code::not_found || loss_.text == "invalid expiration");
+}
+
 bool producer::is_blamed(const flight& which) const {
     if (loss_.method != spec::basic::publish::id)
         return false;
+    if (is_rejection())
+        return loss_.text.contains("'absent'") && which.flaw == defect::exchange;
     return loss_.code == reply_code::not_implemented
                ? which.immediate
                : loss_.code == reply_code::precondition_failed &&
@@ -261,12 +287,24 @@ bool producer::is_blamed(const flight& which) const {
 
 /// A message ends with its channel only when there is a reason.
 void producer::judge_loss(const flight& ended, proto::outcome what) const {
+    if (is_rejection())
+        return judge_rejection(ended, what);
     check((what == proto::outcome::refused) == is_blamed(ended),
           "what the broker blames is refused, and nothing else");
     check(what == proto::outcome::refused || window_.sends_once() || !connection_lost_ ||
               loss_.code == reply_code::internal_error ||
               ended.losses > options_->publishing.republish_max,
           "an outage ends no message that may go out again");
+}
+
+/// Any message is bad while the exchange "in" is missing.
+void producer::judge_rejection(const flight& ended, proto::outcome what) const {
+    const bool is_bad = ended.flaw != defect::none || loss_.text.contains("'in'");
+    if (window_.sends_once())
+        return check(is_bad || what == proto::outcome::unknown, "no good message is refused");
+    owner_->host().rules.check(rule::bad_message_fails_alone, is_bad);
+    check(what == proto::outcome::refused || ended.was_lost,
+          "a bad message is refused, unless another loss has left it in doubt");
 }
 
 void producer::confirm(std::uint32_t task) {
@@ -291,13 +329,20 @@ void producer::on_channel_closed(const proto::close_reason& why, time_point now)
         const auto state = owner_->machine().state();
         connection_lost_ =
             state == proto::connection_state::closing || state == proto::connection_state::closed;
-        const bool may_be_ours = why.method == spec::basic::publish::id || !has_answers_;
+        const bool may_be_ours =
+            !is_rejection() && (why.method == spec::basic::publish::id || !has_answers_);
         for (auto& each : flights_) {
             each.losses += each.sequence != 0 && may_be_ours ? 1 : 0;
+            if (each.sequence != 0 && each.sequence < first_bad_ && is_rejection())
+                check(++each.dropped_confirms == 1, "bad messages duplicate another one only once");
+            each.was_lost |= each.sequence != 0 && !is_rejection();
             each.sequence = 0;
             each.returned = false;
         }
-        window_.on_lost(why, connection_lost_, now);
+        const proto::rejected_names names{why};
+        window_.on_lost(why, connection_lost_, now, [&](proto::ticket which) {
+            return names.match({method_of(flights_[which]), spec::basic::properties{}});
+        });
         take_outcomes(cause::loss, now);
         check(std::none_of(flights_.begin(), flights_.end(),
                            [&](const flight& each) { return each.task != 0 && is_blamed(each); }),

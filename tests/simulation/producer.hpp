@@ -38,6 +38,8 @@ class producer {
     void judge() const;
 
   private:
+    /// Why the broker rejects a message. Its text names an exchange, but not a property.
+    enum class defect { none, exchange, property };
     /// A message in the window.
     struct flight {
         std::uint32_t task = 0; ///< 0: none
@@ -45,7 +47,10 @@ class producer {
         std::uint64_t sequence = 0; ///< on the present channel; 0: not sent there
         std::uint32_t sent = 0;     ///< times
         bool immediate = false;
-        bool returned = false; ///< on the present channel
+        defect flaw = defect::none;
+        int dropped_confirms = 0; ///< by the rejection of a later message
+        bool was_lost = false;    ///< it was in flight at a loss that was no rejection
+        bool returned = false;    ///< on the present channel
         bool settled = false;
         std::uint32_t losses = 0; ///< after them it may be sent again only a few times
         duration open_before{};
@@ -57,13 +62,17 @@ class producer {
     bool may_publish() const;
     void hand_over(time_point now);
     void leave_silent_channel(time_point now);
-    std::uint64_t publish(std::uint32_t task, bool immediate);
+    std::uint64_t publish(const flight& message);
+    static spec::basic::publish method_of(const flight& message);
+    defect draw_defect(time_point now);
     void note_sent(flight& which, std::uint64_t sequence);
     void enter(proto::ticket which, flight added, std::uint64_t sequence);
     void cancel(time_point now);
     void take_outcomes(cause why, time_point now);
     void judge_outcome(const flight& ended, proto::outcome what, cause why, time_point now) const;
     void judge_loss(const flight& ended, proto::outcome what) const;
+    void judge_rejection(const flight& ended, proto::outcome what) const;
+    bool is_rejection() const;
     bool is_blamed(const flight& which) const;
     void confirm(std::uint32_t task);
     void try_later(std::uint32_t task, time_point now);
@@ -87,6 +96,7 @@ class producer {
     std::uint64_t handed_over_ = 0;
     std::uint64_t last_sent_ = 0;     ///< number, on the present channel
     std::uint64_t last_sequence_ = 0; ///< likewise
+    std::uint64_t first_bad_ = 0;     ///< likewise; the sequence of the first message with a defect
     bool has_answers_ = false;        ///< on the present channel
     proto::close_reason loss_;        ///< of the last channel
     bool connection_lost_ = false;    ///< with it

@@ -15,8 +15,9 @@ constexpr auto rule_table = std::to_array<counted_rule>({
     {"a consumer that keeps an order is not cancelled", 6},
     {"a close costs an unseen delivery no attempt", 1.8},
     {"delayed acknowledgements keep their limits", 10},
+    {"a bad message fails alone", 4.8},
 });
-static_assert(rule_table.size() == static_cast<std::size_t>(rule::ack_delay_is_bounded) + 1);
+static_assert(rule_table.size() == static_cast<std::size_t>(rule::bad_message_fails_alone) + 1);
 
 } // namespace
 

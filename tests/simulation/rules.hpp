@@ -13,6 +13,7 @@ enum class rule {
     order_is_kept,
     attempts_are_kept,
     ack_delay_is_bounded,
+    bad_message_fails_alone,
 };
 
 /// Records which rules one seed has judged.

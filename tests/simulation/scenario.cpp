@@ -183,6 +183,11 @@ void draw_ack_delay(scenario& drawn, dice roll) {
         drawn.ack_delay = std::chrono::milliseconds{roll.between(1, 2'000)};
 }
 
+void draw_bad_messages(scenario& drawn, dice roll) {
+    if (roll.chance(20))
+        drawn.bad_message = static_cast<unsigned>(roll.between(1, 40));
+}
+
 } // namespace
 
 scenario::scenario(dice& roll) {
@@ -197,9 +202,11 @@ scenario::scenario(dice& roll) {
     merges_acks = roll.chance(50);
     draw_endings(*this, dice{roll.next()});
     draw_silence(*this, dice{roll.next()});
-    // With this offset, the seeds in regressions.cpp draw no delay, and so still find their bugs.
+    // With these offsets, the seeds in regressions.cpp draw no delay and no bad message, and so
+    // still find their bugs.
     draw_ack_delay(*this, dice{dice{roll}.next() + 10});
     draw_late_exchange(*this, dice{dice{roll}.next() + 11});
+    draw_bad_messages(*this, dice{dice{roll}.next() + 13});
 }
 
 } // namespace taskwire::simulation

@@ -72,8 +72,9 @@ struct scenario {
     bool one_connection = true; ///< of producer and workers
     publisher_options publishing;
     duration publish_pause{};
-    unsigned cancel = 0;    ///< percent, as all of these
-    unsigned immediate = 0; ///< publishes with the flag that brokers refuse
+    unsigned cancel = 0;      ///< percent, as all of these
+    unsigned bad_message = 0; ///< publishes for which the broker closes the channel
+    unsigned immediate = 0;   ///< publishes with the flag that brokers refuse
     std::uint32_t worker_count = 1;
     std::uint16_t prefetch = 1;
     duration work_max{};

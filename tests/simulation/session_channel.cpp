@@ -243,7 +243,7 @@ void session::on_basic_method(std::uint16_t number, method_id id, std::string_vi
         if (now_ < home_.options.faults_end && home_.roll.chance(home_.options.die_of_publish))
             return close_connection(now_, reply_code::internal_error, "", b::publish::id);
         if (home_.find_exchange(method.exchange) == nullptr)
-            return refuse(number, reply_code::not_found, "no exchange");
+            return refuse_missing(number, "exchange", method.exchange, b::publish::id);
         where.header_due = true;
         where.mandatory = method.mandatory;
         where.exchange = method.exchange;
@@ -299,6 +299,9 @@ void session::on_content_frame(const frame& each) {
         b::properties properties;
         wire::reader in{header.property_list};
         check(wire::decode_properties(in, properties), "properties can be decoded");
+        if (properties.expiration)
+            return refuse(each.channel, reply_code::precondition_failed, "invalid expiration",
+                          b::publish::id);
         where.header_due = false;
         where.body_due = header.body_size;
         where.incoming.properties = header.property_list;

@@ -42,7 +42,9 @@ packages_of() {
         packages_of fast-tests
         echo amqp-tools python3-pika procps
         ;;
-    test-libraries) echo libbenchmark-dev librabbitmq-dev libuv1-dev qt6-base-dev pkg-config ;;
+    test-libraries)
+        echo libbenchmark-dev librabbitmq-dev libsqlite3-dev libuv1-dev qt6-base-dev pkg-config
+        ;;
     other-brokers) echo debootstrap ;;
     extra-tests)
         packages_of default-tests

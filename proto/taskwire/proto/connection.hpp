@@ -120,6 +120,10 @@ class connection {
     /// counts as settled at once. Any other frame of the channel, and a close, ends the wait.
     [[nodiscard]] std::error_code ack_delayed(channel_id where, std::uint64_t delivery_tag,
                                               std::chrono::milliseconds delay, time_point now);
+    /// Lowers `close_timeout` for the closes that begin from now on.
+    void limit_close_timeout(std::chrono::milliseconds longest) {
+        options_.close_timeout = std::min(options_.close_timeout, longest);
+    }
     /// Ends the wait of the delayed acknowledgements that are due by then.
     void release_acks_due_by(time_point deadline);
     /// The body is copied.

@@ -262,17 +262,21 @@ void connection::await_close_ok(close_reason why) {
     deadlines_.begin_phase(saturating_cast(options_.close_timeout));
 }
 
-/// A blocked broker reads nothing. It has stopped reading a little before its notice arrives.
+/// A broker reads nothing once it is blocked, and may have read nothing since its last bytes. It
+/// can stop reading a little before those arrive.
 close_reason connection::close_timeout_reason(std::string_view method,
                                               time_point acknowledged_at) const {
     constexpr std::chrono::seconds notice_time{1};
-    if (!blocked() || saturating_add(acknowledged_at, notice_time) < blocked_at_)
-        return {
-            errc::close_timed_out, "the broker did not answer " + std::string{method}, false, {}};
-    return {errc::close_timed_out,
-            "a resource alarm keeps the broker from reading the last acknowledgements, so their "
-            "messages may be delivered again; publish on another connection to avoid this",
-            false, spec::basic::ack::id};
+    auto text = "the broker did not answer " + std::string{method};
+    const auto stopped_at = blocked() ? blocked_at_ : deadlines_.last_received();
+    if (saturating_add(acknowledged_at, notice_time) < stopped_at)
+        return {errc::close_timed_out, std::move(text), false, {}};
+    if (blocked())
+        text = "a resource alarm keeps the broker from reading the last acknowledgements, so their "
+               "messages may be delivered again; publish on another connection to avoid this";
+    else
+        text += ", so the messages of the last acknowledgements may be delivered again";
+    return {errc::close_timed_out, std::move(text), false, spec::basic::ack::id};
 }
 
 } // namespace taskwire::proto

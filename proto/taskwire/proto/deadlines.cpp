@@ -24,7 +24,7 @@ bool deadlines::peer_is_dead() const {
 }
 
 time_point deadlines::peer_quiet_since(time_point now) const {
-    const time_point received_at = last_received_ + unread_for_;
+    const time_point received_at = last_received();
     const bool is_quiet = heartbeat_.count() != 0 && is_reading_ && now - received_at > heartbeat_;
     return is_quiet ? received_at : never;
 }

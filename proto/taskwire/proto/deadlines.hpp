@@ -44,7 +44,9 @@ class deadlines {
     std::chrono::seconds heartbeat() const { return heartbeat_; }
     bool heartbeat_is_due() const;
     bool peer_is_dead() const;
-    /// When the peer's last bytes came, if it has sent none for more than T; otherwise `never`.
+    /// When the peer's last bytes came. Time without reading does not count as its silence.
+    time_point last_received() const { return last_received_ + unread_for_; }
+    /// The same, if it has sent none for more than T; otherwise `never`.
     time_point peer_quiet_since(time_point now) const;
 
     /// Timers of a kind must have the same `timeout`: the first to start is then the first late.

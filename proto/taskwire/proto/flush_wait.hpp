@@ -1,5 +1,6 @@
 #pragma once
 
+#include <algorithm>
 #include <chrono>
 #include <cstddef>
 #include <utility>
@@ -45,6 +46,39 @@ class flush_wait {
     std::chrono::milliseconds timeout_;
     std::size_t count_ = 0;
     time_point progress_at_{};
+};
+
+/// The time that all flushes of a client share once its program was asked to stop, so that waits in
+/// a row do not add up. It runs only during a flush, and each answer of the broker restarts it.
+class shared_flush_time {
+  public:
+    shared_flush_time(std::chrono::milliseconds timeout, std::size_t flush_count, time_point now)
+        : timeout_(saturating_cast(timeout)), flush_count_(flush_count), counted_until_(now) {}
+
+    void on_flush_started(time_point now) {
+        if (flush_count_++ == 0)
+            counted_until_ = now;
+    }
+    void on_flush_ended(time_point now) {
+        used_ += now - std::exchange(counted_until_, now);
+        --flush_count_;
+    }
+    void on_answer(time_point now) {
+        used_ = {};
+        counted_until_ = now;
+    }
+
+    bool is_used_up() const { return used_ >= timeout_; }
+    /// When the flushes in progress give up.
+    time_point deadline() const {
+        return saturating_add(counted_until_, timeout_ - std::min(used_, timeout_));
+    }
+
+  private:
+    duration timeout_;
+    std::size_t flush_count_; ///< in progress
+    duration used_{};
+    time_point counted_until_;
 };
 
 } // namespace taskwire::proto

@@ -1,74 +1,16 @@
 #include <taskwire/proto/publish_window.hpp>
-#include <taskwire/proto/refusal.hpp>
+#include <taskwire/proto/rejection.hpp>
 #include <taskwire/proto/saturating.hpp>
 
 #include <algorithm>
 #include <bit>
 #include <cassert>
-#include <charconv>
 #include <chrono>
 #include <limits>
-#include <string_view>
 #include <utility>
 
 namespace taskwire::proto {
 namespace {
-
-/// Which messages in flight the broker blames for a loss.
-enum class blamed {
-    nobody,
-    immediate,    ///< those with that flag, which brokers do not support any more
-    too_large,    ///< those above its limit
-    the_only_one, ///< there was no other, and no earlier attempt can have delivered it
-    one_of_them,  ///< but it is not known which
-};
-
-struct verdict {
-    blamed whom = blamed::nobody;
-    std::size_t size_max = 0; ///< of a body that the broker accepts
-    bool names_publish = false;
-
-    bool blames(const publish_window::traits& message) const {
-        return (whom == blamed::immediate && message.is_immediate) ||
-               (whom == blamed::too_large && message.size > size_max);
-    }
-};
-
-/// The limit in RabbitMQ's "message size 17 is larger than configured max size 16".
-std::optional<std::size_t> size_max_in(std::string_view text) {
-    if (text.find("message size") == std::string_view::npos)
-        return std::nullopt;
-    text.remove_prefix(text.find_last_of(' ') + 1);
-    std::size_t result = 0;
-    const auto* end = text.data() + text.size();
-    const auto [rest, fault] = std::from_chars(text.data(), end, result);
-    return fault == std::errc{} && rest == end ? std::optional{result} : std::nullopt;
-}
-
-/// Did the broker reject a publish before routing it? It checks the exchange (404), the permissions
-/// (403) and the properties (406) first. An expired token is no fault of the message.
-/// Source: RabbitMQ 3.10 to 4.3, rabbit_channel.erl, handle_method of basic.publish.
-bool precedes_routing(const close_reason& reason) {
-    return reason.code == reply_code::not_found || reason.code == reply_code::precondition_failed ||
-           (reason.code == reply_code::access_refused && !is_token_expired(reason));
-}
-
-/// The one place that decides which losses a message has caused. After an error of the channel
-/// alone nothing is sent again unless the broker says which message it was.
-verdict judge(const close_reason& why, bool is_connection_lost, bool is_single_attempt) {
-    const bool names_publish = why.by_peer && why.method == spec::basic::publish::id;
-    if (names_publish && why.code == reply_code::not_implemented &&
-        why.text.find("immediate") != std::string::npos)
-        return {blamed::immediate, 0, true};
-    if (names_publish && why.code == reply_code::precondition_failed)
-        if (const auto size_max = size_max_in(why.text))
-            return {blamed::too_large, *size_max, true};
-    if (names_publish && is_single_attempt && precedes_routing(why))
-        return {blamed::the_only_one, 0, true};
-    if (names_publish || !is_connection_lost)
-        return {blamed::one_of_them, 0, names_publish};
-    return {};
-}
 
 /// The lowest limit from `size` on that an administrator is likely to choose: a power of two, or
 /// one significant digit of bytes, KiB or MiB.
@@ -136,7 +78,8 @@ TASKWIRE_INLINE ticket publish_window::open(traits what, time_point now) {
     assert(added.where == place::nowhere);
     added.is = what;
     added.added_at = own_time(now);
-    added.was_sent = added.was_returned = false;
+    added.was_sent = added.was_returned = added.may_have_arrived = false;
+    added.apart = isolation::none;
     added.losses = added.arrivals = 0;
     ++awaited_count_;
     return which;
@@ -148,6 +91,7 @@ TASKWIRE_INLINE void publish_window::note_sent(ticket which, std::uint64_t seque
     each.where = place::sent;
     each.was_sent = true;
     ++each.arrivals;
+    in_flight_ = each.apart;
     if (each.is.size > safe_size_) [[unlikely]]
         probe_ = sequence;
     sent_bytes_ += each.is.size;
@@ -170,7 +114,7 @@ ticket publish_window::add_sent(traits what, std::uint64_t sequence, time_point 
 }
 
 void publish_window::sent(ticket which, std::uint64_t sequence) {
-    assert(which == waiting_.first && has_room(messages_[which].is.size));
+    assert(which == next_to_send());
     stop_waiting(which);
     note_sent(which, sequence);
 }
@@ -340,47 +284,79 @@ void publish_window::wait_again(ticket which) {
     append(waiting_, which);
 }
 
-void publish_window::on_lost(const close_reason& why, bool is_connection_lost, time_point now) {
+/// The sequence number of the rejected message. One that was given up cannot be compared with the
+/// broker's text.
+std::optional<std::uint64_t>
+publish_window::find_culprit(const std::function<bool(ticket)>& is_named) const {
+    for (const auto* each = sent_.front();
+         each != nullptr && messages_[each->value].where == place::sent;
+         each = sent_.at_or_above(each->tag + 1))
+        if (sent_.size() == 1 || is_named(each->value))
+            return each->tag;
+    return std::nullopt;
+}
+
+void publish_window::on_lost(const close_reason& why, bool is_connection_lost, time_point now,
+                             const std::function<bool(ticket)>& is_named) {
     assert(is_open_);
     is_open_ = false;
     lost_at_ = now;
-    const bool is_single_attempt =
-        sent_.size() == 1 && messages_[sent_.front()->value].arrivals == 1;
-    const auto loss = judge(why, is_connection_lost, is_single_attempt);
-    const bool goes_again = loss.whom != blamed::one_of_them && !sends_once();
-    const std::uint32_t counted = loss.names_publish || !has_answers_ ? 1 : 0;
+    using blamed = detail::loss_verdict::blamed;
+    const auto loss = detail::judge_loss(why, is_connection_lost);
+    const bool is_rejected = loss.whom == blamed::rejected;
+    const bool goes_again = loss.whom != blamed::unclear && !sends_once();
+    const std::uint32_t counted = !is_rejected && (loss.names_publish || !has_answers_) ? 1 : 0;
     probe_ = 0;
     was_size_refused_ = loss.whom == blamed::too_large;
     if (was_size_refused_)
         safe_size_ = loss.size_max;
     else if (is_connection_lost) // the next node may have another limit
         safe_size_ = std::min(safe_size_, safe_size_min);
+    const auto is_blamed = [&](ticket which) {
+        const auto& what = messages_[which].is;
+        return loss.blames(what.size, what.is_immediate) ||
+               (is_rejected && is_named && is_named(which));
+    };
+    const auto finish_blamed = [&](ticket which) {
+        const bool is_in_doubt = is_rejected && messages_[which].may_have_arrived;
+        finish(which, is_in_doubt ? outcome::unknown : outcome::refused);
+    };
+
+    const auto culprit = is_rejected ? find_culprit(is_blamed) : std::nullopt;
     bool is_discarded = false; // by the broker, as all is from the blamed message on
-    auto never_sent = std::exchange(waiting_, {});
+    auto unsent = std::exchange(waiting_, {});
     sent_bytes_ = 0;
     while (const auto* first = sent_.front()) {
         const auto which = first->value;
-        sent_.close(first->tag);
-        is_discarded = is_discarded || loss.blames(messages_[which].is);
+        const auto sequence = first->tag;
+        sent_.close(sequence);
+        auto& each = messages_[which];
+        is_discarded = is_discarded || loss.blames(each.is.size, each.is.is_immediate);
         if (!leave(which))
             continue;
-        auto& each = messages_[which];
         each.losses += counted;
         each.arrivals -= is_discarded ? 1 : 0;
-        if (loss.blames(each.is) || loss.whom == blamed::the_only_one)
-            finish(which, outcome::refused);
+        if (culprit)
+            each.apart = sequence < *culprit ? isolation::accepted : isolation::none;
+        else if (is_rejected)
+            each.apart = isolation::alone;
+        each.may_have_arrived |= !is_rejected && !is_discarded;
+        if (sequence == culprit || is_blamed(which))
+            finish_blamed(which);
         else if (goes_again && each.losses <= options_.republish_max)
             wait_again(which);
         else
             finish(which, outcome::unknown);
     }
-    while (never_sent.count != 0) {
-        const auto which = never_sent.first;
-        remove(never_sent, which);
-        if (loss.blames(messages_[which].is)) {
+    while (unsent.count != 0) {
+        const auto which = unsent.first;
+        remove(unsent, which);
+        if (culprit)
+            messages_[which].apart = isolation::none;
+        if (is_blamed(which)) {
             waiting_bytes_ -= messages_[which].is.size;
             messages_[which].where = place::nowhere;
-            finish(which, outcome::refused);
+            finish_blamed(which);
         } else {
             append(waiting_, which);
         }

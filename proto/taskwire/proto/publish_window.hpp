@@ -3,6 +3,7 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <vector>
 
@@ -45,6 +46,10 @@ using ticket = std::uint32_t;
 /// others. It does not announce that limit. So a message that is larger than all that the broker
 /// has accepted is a *probe*: it is in flight alone.
 ///
+/// When the broker rejects a message, those before it have arrived, but lose their confirms. They
+/// are sent again apart from all others, so that no second rejection duplicates them once more. If
+/// the culprit is not known, the messages in flight are sent again one at a time until it is.
+///
 /// - *in*: `on_opened`, `on_returned`, `on_settled`, `on_lost`, `on_deadline` tell what happened;
 /// - *do*: `add`, `add_sent`, `sent`, `forget`, `cancel`, `end` say what the user wants and what
 ///   the owner did;
@@ -76,8 +81,10 @@ class publish_window {
     /// The returned message; nullopt when its outcome is known already.
     std::optional<ticket> on_returned(std::uint64_t sequence);
     void on_settled(std::uint64_t first, std::uint64_t last, bool nacked);
-    /// The channel is gone, alone or with its connection.
-    void on_lost(const close_reason& why, bool is_connection_lost, time_point now);
+    /// The channel is gone, alone or with its connection. `is_named` tells whether a message
+    /// matches the `rejected_names`.
+    void on_lost(const close_reason& why, bool is_connection_lost, time_point now,
+                 const std::function<bool(ticket)>& is_named = {});
     void on_deadline(time_point now);
 
     // do
@@ -103,7 +110,8 @@ class publish_window {
     std::optional<ended> poll();
     /// The next message to be sent, if the window has room for it.
     std::optional<ticket> next_to_send() const {
-        if (waiting_.count == 0 || !has_room(messages_[waiting_.first].is.size))
+        if (waiting_.count == 0 ||
+            !has_room(messages_[waiting_.first].is.size, messages_[waiting_.first].apart))
             return std::nullopt;
         return waiting_.first;
     }
@@ -150,6 +158,12 @@ class publish_window {
         giving_up, ///< unconfirmed, but ended: `poll` has yet to report it
         given_up,  ///< the same, and `poll` has reported it
     };
+    /// Which other messages may be in flight with a message.
+    enum class isolation : std::uint8_t {
+        none,
+        accepted, ///< it came before a rejected message: only others that did
+        alone,    ///< it may be the rejected message
+    };
     struct message {
         traits is;
         time_point added_at{};  ///< in the window's own time
@@ -159,8 +173,10 @@ class publish_window {
         outcome what{};
         bool was_sent = false; ///< on this channel or an earlier one
         bool was_returned = false;
-        std::uint32_t losses = 0;   ///< that it may have caused
-        std::uint32_t arrivals = 0; ///< how often the broker may have taken it
+        isolation apart = isolation::none;
+        bool may_have_arrived = false; ///< on a channel that ended without a rejection
+        std::uint32_t losses = 0;      ///< that it may have caused
+        std::uint32_t arrivals = 0;    ///< how often the broker may have taken it
     };
     /// Sequence numbers that the broker has answered and `poll` has yet to report.
     struct answered {
@@ -175,11 +191,11 @@ class publish_window {
         std::size_t count = 0;
     };
 
-    bool has_room(std::size_t size) const {
+    bool has_room(std::size_t size, isolation apart = isolation::none) const {
         return sent_.empty() || // a message above the limits goes out alone
                (sent_.size() < options_.unconfirmed_count_max &&
-                sent_bytes_ + size <= options_.unconfirmed_bytes_max &&
-                (!waits_for_probe(size) || is_overdue()));
+                sent_bytes_ + size <= options_.unconfirmed_bytes_max && apart == in_flight_ &&
+                apart != isolation::alone && (!waits_for_probe(size) || is_overdue()));
     }
     bool waits_for_probe(std::size_t size) const { return probe_ != 0 || size > safe_size_; }
     void accept_probe();
@@ -195,6 +211,7 @@ class publish_window {
     std::optional<outcome> settle(ticket which);
     void finish(ticket which, outcome what);
     void wait_again(ticket which);
+    std::optional<std::uint64_t> find_culprit(const std::function<bool(ticket)>& is_named) const;
     bool stands_still() const { return !is_open_ && !sends_once(); }
     time_point own_time(time_point now) const {
         return (stands_still() ? lost_at_ : now) - paused_;
@@ -214,6 +231,7 @@ class publish_window {
     std::size_t safe_size_ = safe_size_min; ///< a larger message is a probe
     std::uint64_t probe_ = 0;               ///< the sequence number of the one in flight, or 0
     std::size_t probe_count_ = 0;           ///< that were accepted
+    isolation in_flight_ = isolation::none; ///< of the messages in `sent_`
     bool was_size_refused_ = false;
     bool is_open_ = false;
     bool has_answers_ = false; ///< the broker has answered on the present channel

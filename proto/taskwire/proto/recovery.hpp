@@ -32,9 +32,10 @@ struct recovery_options {
     std::optional<std::chrono::milliseconds> start_for;
 
     /// The pause after the n-th round of failures is drawn between 0 and
-    /// min(pause_max, pause_first * 2^(n-1)): full jitter.
+    /// min(pause_max, pause_first * 2^(n-1)): full jitter. By default, a broker that is back is
+    /// found within five seconds, well before the timeouts of calls and closes.
     std::chrono::milliseconds pause_first{1'000};
-    std::chrono::milliseconds pause_max{30'000};
+    std::chrono::milliseconds pause_max{4'000};
 
     /// A connection lost earlier than this after it was established counts as a failed attempt, so
     /// that there are pauses when a broker accepts and drops us at once. So does one that is lost

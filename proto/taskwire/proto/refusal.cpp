@@ -93,6 +93,15 @@ bool may_pass_when_restoring(const close_reason& why) {
            is_away_answer(why);
 }
 
+bool is_invalid_message(std::error_code why) {
+    constexpr std::array faults{
+        errc::string_too_long,   errc::name_refused,       errc::header_exceeds_frame_max,
+        errc::number_not_finite, errc::invalid_expiration, errc::malformed_table,
+        errc::table_too_deep,    errc::unknown_field_kind,
+    };
+    return std::ranges::any_of(faults, [&](errc each) { return why == each; });
+}
+
 bool has_unread_acknowledgements(const close_reason& why) {
     return why.code == errc::close_timed_out && why.method == spec::basic::ack::id;
 }

@@ -36,11 +36,14 @@ bool is_away_answer(const close_reason& why);
 /// so that the request times out before.
 bool may_pass_when_restoring(const close_reason& why);
 
+/// Was a message refused before it was sent, because it cannot be sent as it is?
+bool is_invalid_message(std::error_code why);
+
 /// Was a channel closed because the token of its connection has expired? RabbitMQ 4.3 closes the
 /// connection instead.
 bool is_token_expired(const close_reason& why);
 
-/// Has a close timed out while a blocked broker had acknowledgements left to read?
+/// Has a close timed out while the broker may have had acknowledgements left to read?
 bool has_unread_acknowledgements(const close_reason& why);
 
 /// Did the broker end the connection because of a method that we sent? The same method would end

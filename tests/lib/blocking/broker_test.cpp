@@ -176,7 +176,7 @@ TEST_CASE_FIXTURE(with_queue, "a reply that the broker refuses fails only its ow
           kind::refused);
     const auto failure = failing.get();
     CHECK(failure.code() == errc::call_failed);
-    CHECK(says(failure, "invalid expiration"));
+    CHECK(says(failure, "expiration"));
     auto calling = aside(call);
     const auto request = requests.next().value();
     CHECK_FALSE(request.redelivered());

@@ -46,8 +46,12 @@ struct played {
         near = opening.get();
     }
     ~played() {
-        if (near)
-            near->close();
+        try {
+            if (near)
+                near->close();
+        } catch (const error& fault) { // the server does not read the last acknowledgements
+            CHECK(fault.code() == errc::close_timed_out);
+        }
     }
     void accept() {
         far = listener.accept();

@@ -5,8 +5,8 @@ endif()
 
 add_executable(contract_test batching_test.cpp closing_test.cpp delaying_test.cpp flushing_test.cpp
     healing_test.cpp in_place_test.cpp large_bodies_test.cpp observing_test.cpp ordering_test.cpp
-    prefetching_test.cpp protecting_test.cpp retrying_test.cpp saving_test.cpp settling_test.cpp
-    status_test.cpp timeouts_test.cpp unread_test.cpp)
+    prefetching_test.cpp protecting_test.cpp rejecting_test.cpp retrying_test.cpp saving_test.cpp
+    settling_test.cpp status_test.cpp stopping_test.cpp timeouts_test.cpp unread_test.cpp)
 target_link_libraries(contract_test PRIVATE taskwire::testing taskwire_test_main)
 foreach(api IN ITEMS asio blocking loop)
     set(cases --test-case=*<${api}>)
@@ -22,6 +22,14 @@ target_link_libraries(outages_test PRIVATE taskwire::client taskwire_test_main)
 taskwire_add_test(contract.outages extra OWN_BROKER NEWEST_VERSION_FIRST
     COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/../testing/on_own_broker.sh $<TARGET_FILE:outages_test>
     ENVIRONMENT TASKWIRE_SCENARIO_BROKER_SH=${broker_sh} PROPERTIES TIMEOUT 900)
+
+if(TASKWIRE_EXTRA_TESTS AND NOT TASKWIRE_LIBRARY_TESTS_ONLY)
+    find_package(SQLite3 REQUIRED)
+    add_executable(outbox ${PROJECT_SOURCE_DIR}/lib/examples/outbox.cpp)
+    target_link_libraries(outbox PRIVATE taskwire::client taskwire_build SQLite3::SQLite3)
+    taskwire_add_test(contract.outbox extra OWN_BROKER
+        COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/outbox_test.py PROGRAMS outbox)
+endif()
 
 add_executable(hsm_test hsm_test.cpp)
 target_link_libraries(hsm_test PRIVATE taskwire::client taskwire_test_main)

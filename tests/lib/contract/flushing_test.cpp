@@ -11,18 +11,6 @@
 namespace taskwire::test {
 namespace {
 
-/// A test broker whose resource alarm keeps every message unconfirmed.
-struct alarmed_broker {
-    alarmed_broker() {
-        broker.declare_queue("jobs");
-        broker.block();
-        options.connect.protocol.close_timeout = 10ms;
-    }
-
-    testing::broker broker{patience};
-    client_options options = broker.options();
-};
-
 /// Starts a close, cancels it at once, and returns its result.
 template <class Handle>
 std::error_code cancelled_close(const Handle& handle) {
@@ -121,15 +109,23 @@ TEST_SUITE("contract") {
         const captured_stderr output;
         {
             asio::io_context context;
-            const auto result_of = [&context](auto pending) {
-                while (pending.wait_for(0s) != std::future_status::ready)
-                    REQUIRE(context.run_one_for(patience) == 1);
-                return pending.get();
+            client program;
+            publisher sender;
+            work_queue tasks;
+            // No futures: another thread may fulfil one, while `context` has nothing to run.
+            const auto into = []<class Handle>(Handle& handle) {
+                return [&handle](std::error_code, Handle opened) { handle = std::move(opened); };
             };
-            const auto program =
-                result_of(client::open(context.get_executor(), place.options, use_future));
-            const auto sender = result_of(program.open_publisher({}, use_future));
-            const auto tasks = result_of(work_queue::open(program, "jobs", {}, use_future));
+            const auto run_until = [&context](const auto& handle) {
+                while (!handle)
+                    REQUIRE(context.run_one_for(patience) == 1);
+            };
+            client::open(context.get_executor(), place.options, into(program));
+            run_until(program);
+            program.open_publisher({}, into(sender));
+            run_until(sender);
+            work_queue::open(program, "jobs", {}, into(tasks));
+            run_until(tasks);
             for (const auto* body : {"first", "second"})
                 sender.publish({.routing_key = "jobs"}, {}, body, asio::detached);
             tasks.submit("third", {}, asio::detached);

@@ -7,11 +7,25 @@
 
 #include <asio/detached.hpp>
 
+#include <taskwire/testing.hpp>
+
 #include "apis.hpp"
 
 /// A program that publishes without reading any outcome, in each of the three APIs. `close` returns
 /// the text of its failure, or nothing.
 namespace taskwire::test {
+
+/// A test broker whose resource alarm keeps every message unconfirmed.
+struct alarmed_broker {
+    alarmed_broker() {
+        broker.declare_queue("jobs");
+        broker.block();
+        options.connect.protocol.close_timeout = 10ms;
+    }
+
+    testing::broker broker{patience};
+    client_options options = broker.options();
+};
 
 template <class Call>
 std::string failure_text(const Call& call) {

@@ -82,7 +82,7 @@ TEST_CASE_FIXTURE(site, "an unroutable message is returned only if it is mandato
 }
 
 TEST_CASE_FIXTURE(site, "invalid properties are refused, and the publisher continues") {
-    CHECK(publisher.publish({}, {.expiration = "soon"}, "").code() ==
+    CHECK(publisher.publish({}, {.expiration = "-1"}, "").code() ==
           reply_code::precondition_failed);
     CHECK(publisher.publish({}, {.reply_to = "amq.rabbitmq.reply-to"}, "").code() ==
           reply_code::precondition_failed);

@@ -25,6 +25,7 @@ FAULT_PROXY = f"{BUILD}/tests/chaos/taskwire-fault-proxy"
 LOAD = f"{BUILD}/tests/chaos/taskwire-chaos-load"
 
 BENCH_PROGRAMS = BUILD / "tests/bench"
+CONTRACT_PROGRAMS = BUILD / "tests/lib/contract"
 LOOP_PROGRAMS = BUILD / "tests/lib/loop"
 # The platform matrix sets this variable to its folder of launchers.
 EXAMPLE_PROGRAMS = pathlib.Path(os.environ.get("TASKWIRE_EXAMPLES_DIR", BUILD / "lib/examples"))

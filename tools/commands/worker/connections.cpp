@@ -54,7 +54,7 @@ asio::awaitable<side_channel> connections::open_side_channel(request_risk risk) 
 asio::awaitable<std::string> connections::find_publish_refusal() {
     if (may_publish_)
         co_return "";
-    const spec::basic::properties probe{.expiration = "taskwire checks its write permission"};
+    const spec::basic::properties probe{.expiration = "-1"};
     const publish_outcome outcome = co_await control_.publish("", probe, "");
     may_publish_ = outcome.code() == reply_code::precondition_failed;
     co_return outcome.code() == reply_code::access_refused ? outcome.text() : "";

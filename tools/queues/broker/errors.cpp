@@ -212,11 +212,8 @@ std::optional<std::uint64_t> refused_size(std::string_view text) {
 }
 
 bool is_message_refused(const publish_outcome& outcome) {
-    const std::error_code code = outcome.code();
     return outcome.what() == publish_outcome::kind::refused &&
-           (code == errc::string_too_long || code == errc::name_refused ||
-            code == errc::header_exceeds_frame_max || code == errc::number_not_finite ||
-            refused_size(outcome.text()));
+           (proto::is_invalid_message(outcome.code()) || refused_size(outcome.text()));
 }
 
 queue_kind parse_queue_kind(std::string_view refusal) {

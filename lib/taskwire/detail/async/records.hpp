@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
@@ -16,6 +17,7 @@
 #include <taskwire/detail/async/unread_failures.hpp>
 #include <taskwire/log.hpp>
 #include <taskwire/observer.hpp>
+#include <taskwire/proto/flush_wait.hpp>
 
 namespace taskwire::detail {
 
@@ -77,8 +79,9 @@ struct records {
     std::shared_ptr<const decltype(observer::on_handler)> on_handler; ///< null if it is empty
     std::string who; ///< the present connection, for the log
     std::chrono::milliseconds flush_timeout{};
-    std::size_t flush_count = 0; ///< of flushes in progress
-    time_point flushed_at{};     ///< when the last one ended
+    std::size_t flush_count = 0;                       ///< of flushes in progress
+    time_point flushed_at{};                           ///< when the last one ended
+    std::optional<proto::shared_flush_time> stop_time; ///< since `request_stop`
     unread_failures unread;
     bool saves_at_delivery_limit = true;
     bool postpones_early_tasks = true;

@@ -254,6 +254,8 @@ void shared_loop::interrupt_leader() {
 
 void shared_loop::stop() {
     is_stopped_ = true;
+    if (on_stop_)
+        push(std::exchange(on_stop_, {}));
     for (auto& each : waiters_)
         if (each.operation != 0 && each.is_stoppable)
             end_wait(each);

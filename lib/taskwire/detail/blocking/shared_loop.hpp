@@ -116,6 +116,8 @@ class shared_loop {
 
     /// Ends the stoppable waits. Needs the lock.
     void stop();
+    /// The first `stop` queues this handler. Needs the lock.
+    void on_stop(callback<> handler) { on_stop_ = std::move(handler); }
     bool is_stopped() const { return is_stopped_; }
     /// From now on every visit writes at its end. Needs the lock.
     void stop_lingering() { may_linger_ = false; }
@@ -172,6 +174,7 @@ class shared_loop {
     time_point reactor_seen_{};
     time_point read_in_vain_{}; ///< the last direct read that brought nothing
     std::exception_ptr thrown_;
+    callback<> on_stop_;
     asio::steady_timer timer_; ///< one for all deadlines
     time_point armed_for_ = never;
 

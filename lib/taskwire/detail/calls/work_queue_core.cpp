@@ -43,7 +43,7 @@ work_queue_core::work_queue_core(std::shared_ptr<client_core> owner, std::string
       backoff_timer_(get_strand()),
       tasks_(get_strand()),
       cleanup_timer_(get_strand()),
-      flush_(queue(), [this] { drop_flushed(); }) {}
+      flush_(queue(), [this](const failure& cause) { drop_flushed(cause); }) {}
 
 void work_queue_core::open(operation_id operation, result_callback done) {
     if (const auto fault = topology_.check_name())
@@ -91,7 +91,12 @@ void work_queue_core::start(task_request request, operation_id operation, result
         request.id = uuids_.next();
     request.timeout = request.timeout_or(options_.timeout);
     const auto deadline = deadline_after(*request.timeout);
-    unsent_.insert(tasks_.add({std::move(request), deadline, operation, std::move(done)}));
+    pending_task task{std::move(request), deadline, operation, std::move(done)};
+    const bool is_flushed = flush_.is_stopping() && task.is_unconfirmed();
+    task.is_flushed = is_flushed;
+    unsent_.insert(tasks_.add(std::move(task)));
+    if (is_flushed)
+        flush_.add(1, weak_from_this());
     unconfirmed_bytes_ += size;
     tasks_.watch_deadlines(*this, &work_queue_core::expire);
     advance();

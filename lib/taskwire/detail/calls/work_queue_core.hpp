@@ -119,7 +119,7 @@ class work_queue_core : public std::enable_shared_from_this<work_queue_core> {
     void on_queue_checked(const failure& answer);
 
     void flush(flush_scope scope, flush_callback done);
-    void drop_flushed();
+    void drop_flushed(const failure& cause);
     void on_client_closing(const failure& /*cancelled*/);
     void close_when_idle(operation_id operation, close_callback done);
     void clean_up();

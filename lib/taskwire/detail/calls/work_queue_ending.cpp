@@ -148,8 +148,8 @@ void work_queue_core::flush(flush_scope scope, flush_callback done) {
     flush_.wait(std::move(done));
 }
 
-void work_queue_core::drop_flushed() {
-    fail_if({errc::messages_unconfirmed}, [](const pending_task& task) { return task.is_flushed; });
+void work_queue_core::drop_flushed(const failure& cause) {
+    fail_if(cause, [](const pending_task& task) { return task.is_flushed; });
     advance();
 }
 

@@ -37,7 +37,7 @@ loop_core::loop_core(const std::shared_ptr<client_thread>& thread, client_option
           callbacks_.adopt(with_waiting_requests(std::move(options))), &callbacks_.host)),
       consumers_(*client_, thread_),
       step_timer_(thread->get_strand()),
-      flush_(client_->queue(), [this] { disconnect(); }),
+      flush_(client_->queue(), [this](const failure&) { disconnect(); }),
       drain_timer_(thread->get_strand(), never) {
     open_publisher(default_publisher, publishing);
     client_->watch_outages([this] {

@@ -1,5 +1,6 @@
 #include <taskwire/detail/publishing/flush_timer.hpp>
 
+#include <algorithm>
 #include <string>
 
 #include <taskwire/detail/async/process.hpp>
@@ -12,17 +13,23 @@ void flush_timer::add(std::size_t count, std::weak_ptr<void> owner) {
     if (was_waiting || !is_waiting())
         return;
     ++records_.flush_count;
+    if (records_.stop_time)
+        records_.stop_time->on_flush_started(now());
     watch_deadline(std::move(owner));
+}
+
+time_point flush_timer::deadline() const {
+    return std::min(rule_.deadline(), records_.stop_time ? records_.stop_time->deadline() : never);
 }
 
 /// Each answer moves the deadline, so the timer may fire early.
 void flush_timer::watch_deadline(std::weak_ptr<void> owner) {
-    timer_.expires_at(rule_.deadline());
+    timer_.expires_at(deadline());
     timer_.async_wait([this, owner = std::move(owner)](std::error_code stopped) {
         const auto alive = owner.lock();
         if (stopped || !alive || !is_waiting())
             return;
-        if (rule_.deadline() <= now())
+        if (deadline() <= now())
             give_up();
         else
             watch_deadline(owner);
@@ -30,6 +37,8 @@ void flush_timer::watch_deadline(std::weak_ptr<void> owner) {
 }
 
 void flush_timer::wait(flush_callback done) {
+    if (!done)
+        return;
     if (is_waiting())
         waiters_.push_back(std::move(done));
     else
@@ -40,20 +49,29 @@ void flush_timer::on_outcome(bool is_answer) {
     if (!is_waiting())
         return;
     rule_.on_outcome(is_answer, now());
+    if (is_answer)
+        on_answer();
     if (!is_waiting())
         finish(0);
 }
 
+/// A waiter reports the number of messages. Without one, they fail as after any timeout, so that
+/// those which the program does not read are reported.
 void flush_timer::give_up() {
     if (!is_waiting())
         return;
+    const auto cause = waiters_.empty() ? failure_with(errc::request_timed_out,
+                                                       "flush_timeout expired after request_stop")
+                                        : failure{errc::messages_unconfirmed};
     finish(rule_.give_up());
-    drop_messages_();
+    drop_messages_(cause);
 }
 
 void flush_timer::finish(std::size_t dropped_count) {
     --records_.flush_count;
     records_.flushed_at = now();
+    if (records_.stop_time)
+        records_.stop_time->on_flush_ended(records_.flushed_at);
     timer_.cancel();
     for (auto& done : std::exchange(waiters_, {}))
         done(dropped_count);

@@ -29,29 +29,38 @@ using flush_callback = callback<std::size_t>;
 /// *Thread safety*: only on the strand.
 class flush_timer {
   public:
-    /// `drop_messages` ends the marked messages when the flush gives up.
-    flush_timer(completion_queue& queue, std::function<void()> drop_messages)
+    /// Ends the marked messages with that failure, when the flush gives up.
+    using drop_function = std::function<void(const failure&)>;
+    flush_timer(completion_queue& queue, drop_function drop_messages)
         : records_(queue.records()),
           drop_messages_(std::move(drop_messages)),
           rule_(records_.flush_timeout),
           timer_(queue.get_strand()) {}
 
     bool is_waiting() const { return rule_.is_waiting(); }
+    /// After `request_stop`, the owner adds each new message.
+    bool is_stopping() const { return records_.stop_time.has_value(); }
     /// Waits for `count` further messages. This object must live as long as `owner`.
     void add(std::size_t count, std::weak_ptr<void> owner);
-    /// Calls back when the flush has ended; at once if there is none.
+    /// Calls back when the flush has ended; at once if there is none. `done` may be empty.
     void wait(flush_callback done);
     void on_outcome(bool is_answer);
+    /// The broker has answered any message, even one that was given up.
+    void on_answer() {
+        if (records_.stop_time) [[unlikely]]
+            records_.stop_time->on_answer(now());
+    }
     void give_up();
     /// Drops waiting handlers uncalled: the io_context is being destroyed.
     void abandon() { const auto dropped = std::exchange(waiters_, {}); }
 
   private:
+    time_point deadline() const;
     void watch_deadline(std::weak_ptr<void> owner);
     void finish(std::size_t dropped_count);
 
     records& records_;
-    std::function<void()> drop_messages_;
+    drop_function drop_messages_;
     proto::flush_wait rule_;
     asio::steady_timer timer_;
     std::vector<flush_callback> waiters_;

@@ -18,6 +18,7 @@ failure end_unconfirmed(publish_observation& observation, failure fault) {
 void end_with_copy(publish_observation& observation, const publish_outcome& outcome) {
     publish_outcome copy{outcome.kind_, outcome.code_, outcome.details_->text};
     copy.may_be_duplicated_ = outcome.may_be_duplicated_;
+    copy.details_->is_blamed = outcome.details_->is_blamed;
     observation.end(copy);
 }
 

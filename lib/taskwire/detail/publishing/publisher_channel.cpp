@@ -1,9 +1,10 @@
-// The part of publisher_core that opens its channel, and replaces one that has closed.
+// The part of publisher_core that opens its channel, sends requests on it, and replaces it.
 #include <taskwire/detail/publishing/publisher_core.hpp>
 
 #include <taskwire/detail/publishing/confirm_watch.hpp>
 #include <taskwire/detail/session/channel_core.hpp>
 #include <taskwire/detail/session/session.hpp>
+#include <taskwire/proto/rejection.hpp>
 
 namespace taskwire::detail {
 
@@ -50,10 +51,15 @@ void publisher_core::on_closed() {
         watch_->on_channel_closed(channel_->id());
     const auto why = channel_->closed_failure();
     const bool was_unused = window_.is_unused() && !channel_->owner().has_ended();
-    window_.on_lost(*channel_->reason(), channel_->owner().has_ended(), coarse_now());
+    const proto::rejected_names names{*channel_->reason()};
+    window_.on_lost(*channel_->reason(), channel_->owner().has_ended(), coarse_now(),
+                    [&](proto::ticket which) {
+                        const auto& kept = entries_[which].message;
+                        return kept && names.match(kept->head());
+                    });
     const auto last = std::exchange(channel_, nullptr);
     const auto text = describe(why);
-    tell_outcomes(why.code, text, text);
+    tell_outcomes(why.code, text, text, /*is_blamed=*/true);
     if (ended_) // before the channel: its client was closed
         return wake();
     const bool may_reopen = window_.was_size_refused() && !was_unused && !last->owner().has_ended();
@@ -67,6 +73,24 @@ void publisher_core::on_closed() {
     pause_.reset();
     keeper_.on_unbound();
 }
+
+void publisher_core::request(proto::encoded_method method, operation_id operation,
+                             reply_callback done) {
+    if (!channel_)
+        return done({errc::channel_closed}, nullptr);
+    if (keeper_.send_request)
+        return keeper_.send_request(*channel_, std::move(method), operation, std::move(done));
+    channel_->request(std::move(method), operation, std::move(done));
+}
+
+template <class Method>
+settle_result publisher_core::settle(proto::channel_id where, const Method& method) {
+    return channel_ ? to_settle_result(channel_->owner().send(where, method))
+                    : settle_result::stale;
+}
+template settle_result publisher_core::settle(proto::channel_id, const spec::basic::ack&);
+template settle_result publisher_core::settle(proto::channel_id, const spec::basic::nack&);
+template settle_result publisher_core::settle(proto::channel_id, const spec::basic::reject&);
 
 void open_confirming(connection_core& connection, operation_id operation, channel_callback done) {
     connection.open_channel(

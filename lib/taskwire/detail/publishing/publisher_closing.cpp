@@ -7,24 +7,28 @@
 namespace taskwire::detail {
 
 void publisher_core::flush(flush_scope scope, flush_callback done) {
-    if (!is_flushed_by_owner_ && window_.awaited_count() != 0)
+    may_flush_new_ = true;
+    if (window_.awaited_count() != 0)
         for (auto& each : entries_)
             if (each.done && (scope == flush_scope::all || each.operation == 0))
                 add_to_flush(each);
     flush_.wait(std::move(done));
+    if (flush_.is_stopping())
+        wake();
 }
 
 void publisher_core::add_to_flush(entry& message) {
-    if (!std::exchange(message.is_flushed, true))
+    if (!is_flushed_by_owner_ && !std::exchange(message.is_flushed, true))
         flush_.add(1, weak_from_this());
 }
 
-void publisher_core::drop_messages() {
+void publisher_core::drop_messages(const failure& cause) {
     const auto self = shared_from_this(); // it may end, and its client then drops it
+    const std::string when =
+        cause.reason ? " until " + cause.reason->text : std::string{" before the publisher ended"};
     window_.cancel_all();
-    tell_outcomes(errc::messages_unconfirmed, "no confirm before the publisher ended",
-                  channel_ ? "not sent before the publisher ended"
-                           : "no connection before the publisher ended");
+    tell_outcomes(cause.code, "no confirm" + when,
+                  (channel_ ? "not sent" : "no connection") + when);
     send_waiting();
 }
 

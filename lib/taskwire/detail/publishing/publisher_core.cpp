@@ -85,7 +85,7 @@ TASKWIRE_INLINE publisher_core::entry& publisher_core::enter(proto::ticket ticke
         cancellable_.emplace(operation, ticket);
         added.operation = operation;
     }
-    if (flush_.is_waiting() && !close_waiters_.empty()) [[unlikely]] // a close waits for all
+    if (may_flush_new_ && flushes_new()) [[unlikely]]
         add_to_flush(added);
     return added;
 }
@@ -114,7 +114,7 @@ void publisher_core::publish(const spec::basic::publish& method,
                              operation_id operation, outcome_callback&& done) {
     const published_properties published{method, properties};
     const proto::message_head head{method, published.get()};
-    if (sends_once() && admits(body.size()))
+    if (sends_once() && admits(body.size()) && !has_invalid_expiration(properties))
         return send_once(head, method.immediate, body, operation, std::move(done));
     auto kept = spares_.take();
     kept->assign(method, published.get(), body, queue_->records().bodies);
@@ -188,10 +188,16 @@ void publisher_core::send_waiting() {
     close_if_drained();
 }
 
+/// After `request_stop`, one message may wait in the window, so that its flush limits the wait.
+bool publisher_core::is_ready() const {
+    return admits(0) ||
+           (flush_.is_stopping() && !is_flushed_by_owner_ && window_.awaited_count() == 0);
+}
+
 /// Completes `ready` when there is room, `drain` when every message has its outcome, and `close`
 /// when there will be no further one.
 void publisher_core::wake() {
-    if (!ready_waiters_.empty() && (ended_ || admits(0)))
+    if (!ready_waiters_.empty() && (ended_ || is_ready()))
         ready_waiters_.complete_all(ended_);
     if (!drain_waiters_.empty() && window_.awaited_count() == 0)
         drain_waiters_.complete_all({});
@@ -202,7 +208,7 @@ void publisher_core::wake() {
 void publisher_core::ready(operation_id operation, close_callback done) {
     if (ended_)
         return done(ended_);
-    if (admits(0))
+    if (is_ready())
         return done({});
     ready_waiters_.add(operation, std::move(done));
 }
@@ -258,14 +264,16 @@ void publisher_core::on_returned(const proto::event::returned& returned) {
 void publisher_core::on_settled(const proto::event::settled& settled) {
     if (watch_)
         watch_->on_settled(settled);
+    flush_.on_answer();
     window_.on_settled(settled.first, settled.last, settled.nacked);
     tell_outcomes();
     send_waiting();
 }
 
 /// Messages without an answer end with `code`; the text depends on whether they were sent.
+/// `is_blamed`: the broker does not accept those that are refused.
 void publisher_core::tell_outcomes(std::error_code code, std::string_view if_sent,
-                                   std::string_view if_not) {
+                                   std::string_view if_not, bool is_blamed) {
     const auto outcome_of = [&](const proto::publish_window::ended& message) {
         switch (message.what) {
         case kind::confirmed:
@@ -277,10 +285,10 @@ void publisher_core::tell_outcomes(std::error_code code, std::string_view if_sen
         case kind::unknown:
             return publish_outcome{kind::unknown, code, std::string{if_sent}};
         case kind::refused:
-            return publish_outcome{
-                kind::refused, code,
-                with_own_size(std::string{if_not},
-                              ended_ ? nullptr : entries_[message.which].message.get())};
+            const auto* const kept = is_blamed ? entries_[message.which].message.get() : nullptr;
+            publish_outcome result{kind::refused, code, with_own_size(std::string{if_not}, kept)};
+            result.details_->is_blamed = is_blamed;
+            return result;
         }
         return publish_outcome{kind::confirmed};
     };
@@ -294,7 +302,8 @@ TASKWIRE_INLINE void publisher_core::complete(proto::ticket ticket, publish_outc
     auto& ended = entries_[ticket];
     if (ended.operation != 0)
         cancellable_.erase(std::exchange(ended.operation, 0));
-    if (ended.message && window_.may_be_duplicated(ticket)) [[unlikely]] {
+    if (ended.message && window_.may_be_duplicated(ticket) && status != kind::refused)
+        [[unlikely]] {
         outcome.may_be_duplicated_ = true;
         ++queue_->records().counted.repeated;
     }
@@ -367,24 +376,6 @@ void publisher_core::expire() {
     send_waiting();
     leave_silent_channel();
 }
-
-void publisher_core::request(proto::encoded_method method, operation_id operation,
-                             reply_callback done) {
-    if (!channel_)
-        return done({errc::channel_closed}, nullptr);
-    if (keeper_.send_request)
-        return keeper_.send_request(*channel_, std::move(method), operation, std::move(done));
-    channel_->request(std::move(method), operation, std::move(done));
-}
-
-template <class Method>
-settle_result publisher_core::settle(proto::channel_id where, const Method& method) {
-    return channel_ ? to_settle_result(channel_->owner().send(where, method))
-                    : settle_result::stale;
-}
-template settle_result publisher_core::settle(proto::channel_id, const spec::basic::ack&);
-template settle_result publisher_core::settle(proto::channel_id, const spec::basic::nack&);
-template settle_result publisher_core::settle(proto::channel_id, const spec::basic::reject&);
 
 asio::awaitable<void> wait_ready(std::shared_ptr<publisher_core> core) {
     auto& queue = core->queue();

@@ -43,7 +43,7 @@ class publisher_core : public std::enable_shared_from_this<publisher_core> {
           again_(queue.get_strand()),
           window_(options),
           spares_(options.unconfirmed_count_max),
-          flush_(queue, [this] { drop_messages(); }) {}
+          flush_(queue, [this](const failure& cause) { drop_messages(cause); }) {}
 
     const strand& get_strand() const { return queue_->get_strand(); }
     completion_queue& queue() const { return *queue_; }
@@ -116,6 +116,7 @@ class publisher_core : public std::enable_shared_from_this<publisher_core> {
     };
 
     bool is_writable() const;
+    bool is_ready() const;
     /// May a message be forgotten as soon as it is sent?
     bool sends_once() const { return window_.sends_once(); }
     void send_once(const proto::message_head& head, bool is_immediate, const offered_body& body,
@@ -127,7 +128,7 @@ class publisher_core : public std::enable_shared_from_this<publisher_core> {
     void report_sent(std::uint64_t sequence);
     void send_waiting();
     void tell_outcomes(std::error_code code = {}, std::string_view if_sent = {},
-                       std::string_view if_not = {});
+                       std::string_view if_not = {}, bool is_blamed = false);
     void complete(proto::ticket ticket, publish_outcome outcome);
     void refuse(outcome_callback& done, publish_outcome why);
     void wake();
@@ -138,8 +139,12 @@ class publisher_core : public std::enable_shared_from_this<publisher_core> {
     void arm_timer();
 
     // publisher_closing.cpp
+    /// A close and a stop also wait for the messages that are published meanwhile.
+    bool flushes_new() const {
+        return flush_.is_stopping() || (flush_.is_waiting() && !close_waiters_.empty());
+    }
     void add_to_flush(entry& message);
-    void drop_messages();
+    void drop_messages(const failure& cause);
     bool cancel_close(operation_id operation);
     bool is_drained_to_close() const {
         return !close_waiters_.empty() && window_.awaited_count() == 0;
@@ -169,6 +174,7 @@ class publisher_core : public std::enable_shared_from_this<publisher_core> {
     waiters<> drain_waiters_;
     waiters<> close_waiters_;
     flush_timer flush_;
+    bool may_flush_new_ = flush_.is_stopping(); ///< saves each publish the test of `flushes_new`
     bool is_flushed_by_owner_ = false;
 };
 

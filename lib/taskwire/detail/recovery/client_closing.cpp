@@ -36,6 +36,20 @@ bool client_core::flush(flush_scope scope, flush_callback done) {
     return true;
 }
 
+/// A `flush_timeout` of zero only lets a close abandon the messages. Here it would fail every
+/// message of the last handler.
+void client_core::on_stop_requested() {
+    auto& shared = queue_->records();
+    if (shared.flush_timeout <= std::chrono::milliseconds::zero())
+        return;
+    shared.stop_time.emplace(shared.flush_timeout, shared.flush_count, now());
+    for (const auto& [id, each] : publishers_)
+        each.core->flush(flush_scope::all, {});
+    for (const auto& [operation, flush_owner] : close_delays_)
+        if (flush_owner)
+            flush_owner(flush_scope::all, {});
+}
+
 /// The client works as usual meanwhile, so the handler of an outcome can still acknowledge.
 void client_core::delay_close_by_flush(flush_callback on_flushed) {
     const auto delay = next_operation();

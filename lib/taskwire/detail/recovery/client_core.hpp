@@ -94,6 +94,8 @@ class client_core : public std::enable_shared_from_this<client_core> {
     void release(const std::shared_ptr<void>& /*held*/);
     /// Calls back with the reason once it has ended for good.
     void wait_closed(operation_id operation, close_callback done);
+    /// The program is about to end: from now on, every message is flushed, within a shared time.
+    void on_stop_requested();
     using flusher = std::function<void(flush_scope, flush_callback)>;
     /// Makes `close` call back, and then wait for `allow_close`. Until then `flush` calls
     /// `flush_owner`.
@@ -158,6 +160,7 @@ class client_core : public std::enable_shared_from_this<client_core> {
     void execute(restoration_action::report& action);
     void execute(const restoration_action::warn_of_unguarded& action);
     void execute(const restoration_action::warn_of_interruptions& action);
+    void execute(const restoration_action::warn_of_outage& action);
     void warn_of_deletion(const std::string& queue) const;
     void print_if_unobserved(std::string_view line) const;
 
@@ -176,6 +179,7 @@ class client_core : public std::enable_shared_from_this<client_core> {
     std::map<member_id, member<publisher_core>> publishers_;
     std::map<member_id, member<consumer_core>> consumers_;
     bool has_printed_unguarded_ = false;
+    bool has_warned_of_outage_ = false;
     bool has_first_result_ = false; ///< it has connected, or has printed why it cannot
     std::function<void()> on_outage_;
 

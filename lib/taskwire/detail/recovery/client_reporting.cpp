@@ -62,6 +62,12 @@ void client_core::execute(const restoration_action::warn_of_interruptions& actio
     print_if_unobserved("recovery keeps losing its connection: " + describe(action.reason));
 }
 
+void client_core::execute(const restoration_action::warn_of_outage& action) {
+    has_warned_of_outage_ = true;
+    print_if_unobserved("disconnected for " + std::to_string(action.length.count()) +
+                        " s, and still trying: " + describe(action.reason));
+}
+
 void client_core::execute(const restoration_action::warn_of_unguarded& action) {
     const auto text = "without write permission on the auto-delete exchange '" + action.exchange +
                       "', RabbitMQ can corrupt it during a reconnect; grant that permission, or "
@@ -85,6 +91,12 @@ void client_core::execute(restoration_action::report& action) {
     if (auto* recovered = std::get_if<client_event::recovered>(&event)) {
         recovered->endpoint = to_string(options_.connect.endpoints[restoration_.endpoint()]);
         ++queue_->records().counted.reconnects;
+        if (std::exchange(has_warned_of_outage_, false))
+            print_if_unobserved(
+                "connected again after " +
+                std::to_string(
+                    std::chrono::round<std::chrono::seconds>(recovered->outage).count()) +
+                " s");
     }
     std::visit(
         [this](const auto& each) {

@@ -253,7 +253,7 @@ bool client_requests::answer_from_saver(const std::string& queue, proto::encoded
 bool client_requests::is_intercepted(const std::string& queue, const proto::event::reply& reply) {
     if (!client_.queue().records().saves_at_delivery_limit || !fetch_saver::is_near_limit(reply))
         return false;
-    session& connection = *client_.session_;
+    const session& connection = *client_.session_;
     auto* const channel = connection.find(reply.channel);
     const declared_queue declared{client_.restoration_.topology(), queue};
     if (channel == nullptr || !has_default_limit(declared, connection.facts()))

@@ -8,6 +8,12 @@
 #include <taskwire/proto/connection.hpp>
 
 namespace taskwire::detail {
+namespace {
+
+/// A shorter outage, such as a failover, is not worth a warning.
+constexpr std::chrono::seconds long_outage{10};
+
+} // namespace
 
 restoration::restoration(const proto::recovery_options& options,
                          std::chrono::milliseconds request_timeout, std::uint64_t seed)
@@ -80,6 +86,7 @@ void restoration::on_lost(close_reason reason, time_point now) {
         proto::recovery_event::lost{reason, std::exchange(is_cause_left_out_, false)}, now);
     if (was_established && !has_ended()) {
         lost_at_ = now;
+        warn_at_ = now + long_outage;
         push(restoration_action::report{client_event::lost{std::move(reason)}});
     }
     std::visit([&](const auto& each) { follow(each, now); }, action);
@@ -104,6 +111,10 @@ void restoration::forget_connection() {
 }
 
 void restoration::on_deadline(time_point now) {
+    if (warn_at_ <= now) {
+        warn_at_ = never;
+        push(restoration_action::warn_of_outage{long_outage, reason_of(last_fault_)});
+    }
     if (retry_at_ <= now) {
         retry_at_ = never;
         advance(proto::recovery_event::timer{}, now);
@@ -212,6 +223,7 @@ void restoration::end_pass(time_point now) {
 void restoration::follow(const proto::recovery_action::done& action, time_point now) {
     last_fault_ = {};
     interrupted_pass_count_ = 0;
+    warn_at_ = never;
     retry_at_ = action.retry_at;
     if (!pass_.only_refused) {
         auto report = std::exchange(report_, {});
@@ -240,6 +252,7 @@ void restoration::report_completion() {
 
 void restoration::follow(const proto::recovery_action::give_up& action, time_point /*now*/) {
     forget_connection();
+    warn_at_ = never;
     publishers_.clear();
     consumers_ = {};
     push(restoration_action::give_up{action.reason});

@@ -95,7 +95,7 @@ class restoration {
                             bool was_no_stream, time_point now);
 
     std::optional<restoration_action::any> poll();
-    time_point deadline() const { return std::min(retry_at_, wait_end_); }
+    time_point deadline() const { return std::min({retry_at_, wait_end_, warn_at_}); }
 
     /// The owner records here what the program declares.
     proto::topology& topology() { return topology_; }
@@ -212,6 +212,7 @@ class restoration {
     std::size_t endpoint_ = 0;
     std::uint64_t loss_count_ = 0;
     time_point lost_at_{};
+    time_point warn_at_ = never;  ///< of the present outage
     time_point retry_at_ = never; ///< the timer of `recovery_`
     failure last_fault_;
     unsigned interrupted_pass_count_ = 0;

@@ -94,6 +94,11 @@ struct warn_of_unguarded {
 struct warn_of_interruptions {
     close_reason reason;
 };
+/// The connection was lost a while ago, and has not been restored. It comes once in an outage.
+struct warn_of_outage {
+    std::chrono::seconds length;
+    close_reason reason;
+};
 /// A pass has ended, and the connection can be used.
 struct ready {};
 /// The last action, which ends all members. A reason without a code means that `stop` was called.
@@ -101,10 +106,11 @@ struct give_up {
     close_reason reason;
 };
 
-using any = std::variant<connect, disconnect, close_channel, open_step_channel, send_step,
-                         open_probe, open_publisher, start_publisher, open_consumer, start_consumer,
-                         confirm_consumer, refuse_consumer, rename_queue, renew_queue, end_member,
-                         report, warn_of_unguarded, warn_of_interruptions, ready, give_up>;
+using any =
+    std::variant<connect, disconnect, close_channel, open_step_channel, send_step, open_probe,
+                 open_publisher, start_publisher, open_consumer, start_consumer, confirm_consumer,
+                 refuse_consumer, rename_queue, renew_queue, end_member, report, warn_of_unguarded,
+                 warn_of_interruptions, warn_of_outage, ready, give_up>;
 
 } // namespace restoration_action
 } // namespace taskwire::detail

@@ -64,7 +64,7 @@ delivery_saver::delivery_saver(completion_queue& queue, std::string queue_name,
       writer_(copy_writer::shared_by(queue)),
       overdue_timer_(queue.get_strand()),
       delivery_timer_(queue.get_strand()),
-      flush_(queue, [this] { give_up(); }),
+      flush_(queue, [this](const failure&) { give_up(); }),
       lifetime_(queue.get_strand(), never) {}
 
 /// An owner that has stopped waiting for its close can be destroyed on any thread.

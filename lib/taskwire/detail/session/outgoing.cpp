@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include <taskwire/printable.hpp>
 #include <taskwire/proto/encoded_method.hpp>
 
 namespace taskwire::detail {
@@ -33,6 +34,9 @@ void outgoing::assign(const spec::basic::publish& method, const spec::basic::pro
     const auto list = wire::measure(properties);
     if (const auto& faulty = arguments.fault != errc{} ? arguments : list; faulty.fault != errc{})
         return assign_fault(faulty.fault, proto::fault_text(spec::basic::publish::name, faulty));
+    if (has_invalid_expiration(properties))
+        return assign_fault(errc::invalid_expiration,
+                            "'" + printable(properties.expiration.value_or("")) + "'");
     fault_ = {};
     is_mandatory_ = method.mandatory;
     is_immediate_ = method.immediate;

@@ -17,6 +17,17 @@ inline bool is_direct_reply(const spec::basic::publish& method) {
     return method.exchange.empty() && is_direct_reply_address(method.routing_key);
 }
 
+/// RabbitMQ closes the channel for an `expiration` that is not an integer.
+/// Source: RabbitMQ, rabbit_basic.erl, parse_expiration/1.
+inline bool has_invalid_expiration(const spec::basic::properties& properties) {
+    if (!properties.expiration) [[likely]]
+        return false;
+    std::string_view digits = *properties.expiration;
+    if (digits.starts_with('+') || digits.starts_with('-'))
+        digits.remove_prefix(1);
+    return digits.empty() || digits.find_first_not_of("0123456789") != std::string_view::npos;
+}
+
 /// The properties with which a message is published: it is persistent unless they say otherwise.
 /// A direct reply is never stored, so it gets no mode. Apply this once to a message.
 ///

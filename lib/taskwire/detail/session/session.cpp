@@ -328,7 +328,15 @@ void session::hold_input_up(bool on) {
     ask_for_turn();
 }
 
+/// A broker that has confirmed nothing for all of a stop's time is unlikely to answer a close, and
+/// the program's grace period is nearly over.
+void session::shorten_late_close() {
+    if (const auto& time = queue().records().stop_time; time && time->is_used_up())
+        machine_.limit_close_timeout(std::chrono::seconds{1});
+}
+
 void session::close_channel(proto::channel_id where) {
+    shorten_late_close();
     if (auto* core = find(where))
         core->on_closing();
     machine_.close_channel(where, now());
@@ -345,6 +353,7 @@ void session::report_close(operation_id operation, close_callback done) {
 
 void session::close(operation_id operation, close_callback done) {
     report_close(operation, std::move(done));
+    shorten_late_close();
     untried_.clear(); // the end of this host must not lead to the next one
     options_.endpoints.resize(std::min(options_.endpoints.size(), endpoint_ + 1));
     if (state_ == state::connecting) {

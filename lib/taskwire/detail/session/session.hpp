@@ -117,6 +117,7 @@ class session final : public connection_core, public std::enable_shared_from_thi
     void close_channel(proto::channel_id where);
     void close(operation_id operation, close_callback done);
     /// Calls back like `close`, which the caller starts later. `done` may be empty.
+    void shorten_late_close();
     void report_close(operation_id operation, close_callback done);
     /// Ends an open connection at once, as if it were lost.
     void drop(errc reason) {
