@@ -25,12 +25,24 @@ std::string initialiser(const protocol_class& c, const method& m, const field& f
     return std::ranges::count(flags_set_by_default, path) > 0 ? "{true}" : "{}";
 }
 
-/// The type of a member that a program fills in; see taskwire/field_types.hpp.
-std::string checked_type(const field& f) {
+/// The type of a member that a program fills in. Unlike a view, it can own its bytes.
+std::string shared_type(const field& f) {
     const auto type = cpp_type(f.type);
+    if (type == "table_view")
+        return "shared_table";
+    return type == "std::string_view" ? "shared_string" : type;
+}
+
+/// See taskwire/field_types.hpp.
+std::string property_type(const field& f) {
+    const auto type = shared_type(f);
     if (f.name == "delivery-mode")
-        return "delivery_mode_value";
-    return type == "std::string_view" ? "text_view" : type;
+        return "std::optional<delivery_mode_value>";
+    if (f.name == "expiration")
+        return "optional_expiration<" + type + ">";
+    if (f.type == "timestamp")
+        return "optional_timestamp";
+    return (type.starts_with("shared_") ? "optional_property<" : "std::optional<") + type + ">";
 }
 
 /// The C++ name of a member; refuses one that would hide a member that every struct has.
@@ -178,7 +190,7 @@ std::string emit_method_struct(const protocol_class& c, const method& m, const r
     const bool is_from_client = m.has_chassis("server");
     for (const auto& f : m.fields)
         if (is_member(f))
-            members += "    " + (is_from_client ? checked_type(f) : cpp_type(f.type)) + " " +
+            members += "    " + (is_from_client ? shared_type(f) : cpp_type(f.type)) + " " +
                        member_name(f) + initialiser(c, m, f) + ";\n";
     const auto body = emit_fields_body(m, cpp_name(c.name) + "_" + type, rules);
     std::string out = emit_comment(c, m) + "struct " + type + " {\n" + emit_identity(c, m) + "\n";
@@ -200,7 +212,7 @@ std::string emit_properties_struct(const protocol_class& c, const rule_book& rul
         const auto name = member_name(property);
         if (name == "class_id")
             throw std::runtime_error(property.where + ": property class-id would hide class_id");
-        members += "    std::optional<" + checked_type(property) + "> " + name + "{};\n";
+        members += "    " + property_type(property) + " " + name + "{};\n";
         std::vector<std::string> arguments{bit, literal(name), "self." + name};
         if (property.type == "shortstr")
             arguments.push_back("rules::" + rules.rule_of(property, cpp_name(c.name)));

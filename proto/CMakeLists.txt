@@ -4,6 +4,7 @@ add_library(taskwire_proto STATIC
     taskwire/error.cpp
     taskwire/frame.cpp
     taskwire/printable.cpp
+    taskwire/shared_bytes.cpp
     taskwire/spec.gen.cpp
     taskwire/table.cpp
     taskwire/proto/block_pool.cpp

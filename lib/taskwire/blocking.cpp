@@ -22,10 +22,10 @@ namespace {
 template <class State>
 publish_outcome
 publish_and_wait(const std::shared_ptr<State>& state, const spec::basic::publish& method,
-                 const spec::basic::properties& properties, body_view body, timeout within) {
+                 const spec::basic::properties& properties, body_view body, const timeout& within) {
     blocking_call call{state, within};
     auto& core = state->core();
-    publish_outcome outcome;
+    publish_outcome outcome{publish_outcome::kind::refused};
     const detail::shared_body borrowed{body, nullptr};
     operation_id started = 0;
     const auto start = [&](operation_id operation, auto done) {
@@ -43,9 +43,9 @@ publish_and_wait(const std::shared_ptr<State>& state, const spec::basic::publish
     if (in_time || outcome.what() == publish_outcome::kind::returned)
         return outcome;
     const bool was_sent = outcome.what() != publish_outcome::kind::refused;
-    outcome = {
-        outcome.what(), errc::request_timed_out,
-        call.waited_for(was_sent ? "the confirm" : "a connection with room for the message")};
+    const auto cause =
+        call.interruption(was_sent ? "the confirm" : "a connection with room for the message");
+    outcome = {outcome.what(), cause.code, cause.reason->text};
     core.watch_reading(outcome);
     return outcome;
 }
@@ -68,7 +68,7 @@ auto observe_and_publish(const detail::records& client, observed_publish message
 
 publish_outcome publisher::publish(const spec::basic::publish& method,
                                    const spec::basic::properties& properties, body_view body,
-                                   timeout within) const {
+                                   const timeout& within) const {
     const auto& client = detail::require_state(state_).core().queue().records();
     if (!client.on_publish)
         return publish_and_wait(state_, method, properties, body, within);
@@ -81,7 +81,7 @@ publish_outcome publisher::publish(const spec::basic::publish& method,
         });
 }
 
-void publisher::close(timeout within) const {
+void publisher::close(const timeout& within) const {
     await_close(state_, "the publisher to close", within);
 }
 
@@ -117,13 +117,14 @@ batch::batch(publisher through) : through_(std::move(through)), tally_(std::make
 
 std::uint64_t batch::publish(const spec::basic::publish& method,
                              const spec::basic::properties& properties, body_view body,
-                             timeout within) const {
+                             const timeout& within) const {
     return publish_offered(method, properties, detail::offered_body{body}, within);
 }
 
 std::uint64_t batch::publish_offered(const spec::basic::publish& method,
                                      const spec::basic::properties& properties,
-                                     const detail::offered_body& body, timeout within) const {
+                                     const detail::offered_body& body,
+                                     const timeout& within) const {
     const auto add = [&](const spec::basic::properties& sent, const auto& wrap_callback) {
         blocking_call call{through_.state_, within};
         auto& through = *through_.state_;
@@ -167,7 +168,7 @@ std::vector<batch::unconfirmed> batch::take_unconfirmed() const {
     return tally_->take();
 }
 
-std::vector<batch::unconfirmed> batch::wait(timeout within) const {
+std::vector<batch::unconfirmed> batch::wait(const timeout& within) const {
     blocking_call call{through_.state_, within};
     const auto counts = tally_; // like the call, it outlives a global batch
     if (counts->ended != counts->published)
@@ -178,9 +179,9 @@ std::vector<batch::unconfirmed> batch::wait(timeout within) const {
 
 // --- consumer
 
-std::optional<delivery> consumer::next_within(std::chrono::milliseconds longest) const {
-    blocking_call call{state_, longest};
-    const bool is_stopped = state_->context->loop.is_stopped();
+std::optional<delivery> consumer::next(const timeout& within) const {
+    blocking_call call{state_, within, wait_limit::no_limit};
+    const bool is_stopped = state_->context->loop.is_stopped() || call.is_stopped();
     if (is_stopped && !state_->ignores_stop())
         return std::nullopt;
     call.linger();
@@ -198,7 +199,7 @@ std::optional<delivery> consumer::next_within(std::chrono::milliseconds longest)
     };
     const bool in_time =
         call.await(core, std::bind_front(&consumer_core::next, &core), take, /*is_stoppable=*/true);
-    if (in_time && fault && !is_stopped)
+    if (in_time && fault && !is_stopped && !state_->was_ended_by_program())
         throw error{fault};
     return arrived;
 }
@@ -223,17 +224,17 @@ settle_result consumer::reject(delivery_id which, bool requeue) const {
     return state::settle(state_, which, spec::basic::reject{which.delivery_tag, requeue});
 }
 
-void consumer::pause(timeout within) const {
+void consumer::pause(const timeout& within) const {
     await_operation(state_, "the consumer to pause", within, &consumer_core::aim_for,
                     proto::subscription::aim::rest);
 }
 
-void consumer::resume(timeout within) const {
+void consumer::resume(const timeout& within) const {
     await_operation(state_, "the consumer to resume", within, &consumer_core::aim_for,
                     proto::subscription::aim::consume);
 }
 
-void consumer::set_prefetch(std::uint16_t count, timeout within) const {
+void consumer::set_prefetch(std::uint16_t count, const timeout& within) const {
     await_operation(state_, "the new prefetch", within, &consumer_core::set_prefetch, count);
 }
 
@@ -247,15 +248,16 @@ std::string consumer::consumer_tag() const {
     return tag;
 }
 
-void consumer::cancel(timeout within) const {
+void consumer::cancel(const timeout& within) const {
     blocking_call call{state_, within};
     auto& core = state_->core();
-    state_->is_cancelled = true;
-    call.demand(spec::basic::cancel::name, core, std::bind_front(&consumer_core::stop, &core));
+    call.demand(spec::basic::cancel::name, core, [&](operation_id operation, auto done) {
+        state_->is_cancelled = true;
+        core.stop(operation, std::move(done));
+    });
 }
 
-void consumer::close(timeout within) const {
-    detail::require_state(state_).is_closed = true;
+void consumer::close(const timeout& within) const {
     await_close(state_, "the consumer to close", within);
 }
 
@@ -264,21 +266,21 @@ void consumer::close(timeout within) const {
 /// The core keeps the deadline: it knows whether the request was sent.
 delivery rpc_client::call(const spec::basic::publish& method,
                           const spec::basic::properties& properties, body_view body,
-                          timeout within) const {
+                          const timeout& within) const {
     auto request = detail::make_outgoing(detail::require_state(state_).core().queue().records(),
                                          method, properties, detail::offered_body{body});
-    blocking_call call{state_, std::chrono::milliseconds::max()};
+    blocking_call call{state_, within.token(), wait_limit::no_limit};
     auto& core = state_->core();
     const auto start = [&](operation_id operation, auto done) {
-        core.call(std::move(request), within.value_or(core.options().call_timeout), operation,
-                  done);
+        core.call(std::move(request), within.time_left().value_or(core.options().call_timeout),
+                  operation, done);
     };
     delivery reply;
     call.demand("a reply", core, start, [&](delivery&& arrived) { reply = std::move(arrived); });
     return reply;
 }
 
-void rpc_client::close(timeout within) const {
+void rpc_client::close(const timeout& within) const {
     await_operation(state_, "the RPC client to close", within, &rpc_core::close);
 }
 

@@ -9,6 +9,7 @@
 #include <memory>
 #include <optional>
 #include <span>
+#include <stop_token>
 #include <string>
 #include <string_view>
 #include <type_traits>
@@ -28,6 +29,7 @@
 #include <taskwire/settle_result.hpp>
 #include <taskwire/task.hpp>
 #include <taskwire/version.hpp>
+#include <taskwire/wait_limit.hpp>
 
 namespace taskwire::detail {
 struct blocking_owner;
@@ -43,11 +45,12 @@ struct task_request;
 /// So do those of a handle that was inherited through fork.
 /// *Thread safety*: any number of threads may use a handle at once.
 /// *Errors*: calls throw `taskwire::error`; at the end of their time with errc::request_timed_out,
-/// after which the broker may still do what was asked.
+/// and after a stop with std::errc::operation_canceled. The broker may then still do what was
+/// asked.
 namespace taskwire::blocking {
 
-/// The longest time that a call waits; if empty, `timing::call_timeout`.
-using timeout = std::optional<std::chrono::milliseconds>;
+/// The last parameter of a call that waits. The default timeout is `timing::call_timeout`.
+using timeout = wait_limit;
 
 /// The times of a blocking client.
 struct timing {
@@ -64,15 +67,15 @@ class publisher {
     publisher() = default;
     explicit operator bool() const { return state_ != nullptr; }
 
-    /// Publishes a message and waits for its outcome. At the end of the time that is `unknown` if
-    /// the message was sent, else `refused`. It keeps no copy of a body of 16 KiB or more, so that
-    /// must not change during the call.
+    /// Publishes a message and waits for its outcome. After a timeout or a stop that is `unknown`
+    /// if the message was sent, else `refused`. It keeps no copy of a body of 16 KiB or more, so
+    /// that must not change during the call.
     [[nodiscard]] publish_outcome publish(const spec::basic::publish& method,
                                           const spec::basic::properties& properties, body_view body,
-                                          timeout within = {}) const;
+                                          const timeout& within = {}) const;
     /// Waits for all outcomes, then closes the channel. Its time and errors are as in
     /// `client::close`.
-    void close(timeout within = {}) const;
+    void close(const timeout& within = {}) const;
 
   private:
     friend class batch;
@@ -102,12 +105,12 @@ class batch {
     /// from 0. If it throws, the message is not published and has no index.
     std::uint64_t publish(const spec::basic::publish& method,
                           const spec::basic::properties& properties, body_view body,
-                          timeout within = {}) const;
+                          const timeout& within = {}) const;
     /// The same for a `std::string&&`, which is not copied if it has 16 KiB or more.
     template <std::same_as<std::string> Text>
     std::uint64_t publish(const spec::basic::publish& method,
                           const spec::basic::properties& properties, Text&& body,
-                          timeout within = {}) const {
+                          const timeout& within = {}) const {
         return publish_offered(method, properties, detail::offered_body{std::forward<Text>(body)},
                                within);
     }
@@ -115,14 +118,14 @@ class batch {
     [[nodiscard]] std::vector<unconfirmed> take_unconfirmed() const;
     /// Waits until every message has its outcome, then does `take_unconfirmed`. The batch can be
     /// used further, also after a timeout.
-    [[nodiscard]] std::vector<unconfirmed> wait(timeout within = {}) const;
+    [[nodiscard]] std::vector<unconfirmed> wait(const timeout& within = {}) const;
 
   private:
     struct tally;
 
     std::uint64_t publish_offered(const spec::basic::publish& method,
                                   const spec::basic::properties& properties,
-                                  const detail::offered_body& body, timeout within) const;
+                                  const detail::offered_body& body, const timeout& within) const;
 
     publisher through_;
     std::shared_ptr<tally> tally_;
@@ -135,21 +138,23 @@ class consumer {
     consumer() = default;
     explicit operator bool() const { return state_ != nullptr; }
 
-    /// The next delivery, however long it takes; nothing after `client::request_stop`. A `no_ack`
-    /// consumer that is cancelled first returns the deliveries that it has received.
-    [[nodiscard]] std::optional<delivery> next() const {
-        return next_within(std::chrono::milliseconds::max());
+    /// The next delivery; by default it waits however long that takes. One that comes too late is
+    /// for the next call. It returns nothing at the limit, after `client::request_stop` or a
+    /// `close`, and after `cancel` once the deliveries that have come are taken. A cancelled
+    /// `no_ack` consumer returns these even after a stop.
+    [[nodiscard]] std::optional<delivery> next(const timeout& within = {}) const;
+    /// The same as `next`.
+    [[nodiscard]] std::optional<delivery> next_within(const timeout& longest) const {
+        return next(longest);
     }
-    /// Like `next`, but also nothing when none has come in time. One that comes too late is for the
-    /// next call.
-    [[nodiscard]] std::optional<delivery> next_within(std::chrono::milliseconds longest) const;
 
     /// Calls `handler(const delivery&)` on this thread for each delivery. When it returns, the
     /// delivery is acknowledged; when it throws, see `on_throw`. The exception goes to the log, or
     /// else to stderr. Returns after `client::request_stop`, `cancel` or a `close`, and leaves
-    /// closing to the caller, so `on_drain` and `drain_timeout` have no effect.
+    /// closing to the caller, so `on_drain` and `drain_timeout` have no effect. The token ends only
+    /// this call, after its present handler; other threads go on.
     ///
-    /// A handler that returns a `std::string` or a `response` answers requests, as with `reply`. It
+    /// A handler that returns text, bytes or a `response` answers requests, as with `reply`. It
     /// is faster, because most direct replies need not wait for a confirm.
     ///
     /// Several threads may call it at once, but not beside `run_batches`. A lower prefetch is
@@ -157,32 +162,48 @@ class consumer {
     /// first call apply to all later calls on this consumer. *Errors*: throws if the consumer ends
     /// for another reason, and if `concurrency` is not 1.
     template <std::invocable<const delivery&> Handler>
-    void run(Handler&& handler, const run_options& options = {}) const {
+    void run(Handler&& handler, const run_options& options = {},
+             const std::stop_token& token = {}) const {
         using result = std::invoke_result_t<Handler&, const delivery&>;
-        static_assert(std::is_void_v<result> || std::constructible_from<response, result>,
-                      "a handler returns nothing, a std::string or a taskwire::response");
         const auto call = [&handler](std::span<const delivery> batch,
                                      [[maybe_unused]] response& answer) {
             if constexpr (std::is_void_v<result>)
                 std::invoke(handler, batch.front());
             else
-                answer = response{std::invoke(handler, batch.front())};
+                answer = detail::to_response(std::invoke(handler, batch.front()));
         };
-        run_function({call, !std::is_void_v<result>, std::nullopt}, options);
+        run_function({call, !std::is_void_v<result>, std::nullopt}, options, token);
+    }
+    /// The same with the default options.
+    template <std::invocable<const delivery&> Handler, std::same_as<std::stop_token> Token>
+    void run(Handler&& handler, const Token& token) const {
+        run(handler, {}, token);
     }
     /// Like `run`, but calls `handler(std::span<const delivery>)` for batches, which are retried as
-    /// in `taskwire::consumer::run_batches`. A stop hands over one last batch of the deliveries
-    /// that have arrived.
+    /// in `taskwire::consumer::run_batches`. A stop, also by the token, hands over one last batch
+    /// of the deliveries that have arrived.
     template <std::invocable<const std::span<const delivery>&> Handler>
     void run_batches(Handler&& handler, const batch_options& batching = {},
-                     const run_options& options = {}) const {
+                     const run_options& options = {}, const std::stop_token& token = {}) const {
         static_assert(
             std::is_void_v<std::invoke_result_t<Handler&, const std::span<const delivery>&>>,
             "a handler of batches returns nothing");
         const auto call = [&handler](const std::span<const delivery>& batch, response&) {
             std::invoke(handler, batch);
         };
-        run_function({call, false, batching}, options);
+        run_function({call, false, batching}, options, token);
+    }
+    /// The same with the default `run_options`.
+    template <std::invocable<const std::span<const delivery>&> Handler,
+              std::same_as<std::stop_token> Token>
+    void run_batches(Handler&& handler, const batch_options& batching, const Token& token) const {
+        run_batches(handler, batching, {}, token);
+    }
+    /// The same with all defaults.
+    template <std::invocable<const std::span<const delivery>&> Handler,
+              std::same_as<std::stop_token> Token>
+    void run_batches(Handler&& handler, const Token& token) const {
+        run_batches(handler, {}, {}, token);
     }
 
     /// Acknowledges a delivery. Acks, nacks and rejects never wait.
@@ -204,21 +225,21 @@ class consumer {
     /// was already a redelivery. Throws if the user may not publish.
     publish_outcome reply(const delivery& request, body_view body,
                           const spec::basic::properties& properties = {},
-                          timeout within = {}) const;
+                          const timeout& within = {}) const;
 
     /// Takes no more deliveries until `resume`; those that have come can be taken and settled.
     /// Throws if the client has declared the queue as auto-delete, which a pause could delete.
-    void pause(timeout within = {}) const;
-    void resume(timeout within = {}) const;
+    void pause(const timeout& within = {}) const;
+    void resume(const timeout& within = {}) const;
     /// Replaces `prefetch_count`, also on later connections. For an exclusive consumer it can fail
     /// like `pause`.
-    void set_prefetch(std::uint16_t count, timeout within = {}) const;
+    void set_prefetch(std::uint16_t count, const timeout& within = {}) const;
     /// Like `taskwire::consumer::consumer_tag`.
     [[nodiscard]] std::string consumer_tag() const;
-    /// Ends deliveries; after those that have come, `next` throws errc::cancelled.
-    void cancel(timeout within = {}) const;
+    /// Ends deliveries; after those that have come, `next` returns nothing.
+    void cancel(const timeout& within = {}) const;
     /// Closes the channel; unacknowledged deliveries go back to the queue.
-    void close(timeout within = {}) const;
+    void close(const timeout& within = {}) const;
 
   private:
     friend class client;
@@ -231,7 +252,8 @@ class consumer {
     };
 
     explicit consumer(std::shared_ptr<state> of) : state_(std::move(of)) {}
-    void run_function(const erased_handler& handler, const run_options& options) const;
+    void run_function(const erased_handler& handler, const run_options& options,
+                      const std::stop_token& token) const;
 
     std::shared_ptr<state> state_;
 };
@@ -247,9 +269,9 @@ class rpc_client {
     /// `mandatory`, `reply_to` and `correlation_id`. The timeout defaults to
     /// `rpc_options::call_timeout`; at its end the call throws errc::call_timed_out.
     delivery call(const spec::basic::publish& method, const spec::basic::properties& properties,
-                  body_view body, timeout within = {}) const;
+                  body_view body, const timeout& within = {}) const;
     /// Closes the channel; calls that wait in other threads fail.
-    void close(timeout within = {}) const;
+    void close(const timeout& within = {}) const;
 
   private:
     friend class client;
@@ -270,17 +292,18 @@ class rpc_client {
 class client {
   public:
     client() = default;
-    /// Connects, and tries again for `timing::call_timeout`.
-    explicit client(const client_options& options, const timing& times = {});
+    /// Connects, and tries again until the timeout.
+    explicit client(const client_options& options, const timing& times = {},
+                    const timeout& within = {});
     /// From one URI, or several separated by commas.
-    explicit client(std::string_view uris, const timing& times = {})
-        : client(client_options::from_uri(uris), times) {}
+    explicit client(std::string_view uris, const timing& times = {}, const timeout& within = {})
+        : client(client_options::from_uri(uris), times, within) {}
     explicit operator bool() const { return state_ != nullptr; }
 
     /// Sends a method and returns its `owned` reply. What it declares or binds is restored after a
     /// loss. Without a connection it fails at once, unless `client_options::request_wait` is set.
     template <proto::requestable Method>
-    auto request(const Method& method, timeout within = {}) const {
+    auto request(const Method& method, const timeout& within = {}) const {
         static_assert(!std::same_as<Method, spec::basic::consume>, "use open_consumer");
         return [&]<class Reply>(wire::method_list<Reply>) {
             return owned<Reply>{reply_to(proto::encode_method(method), within)};
@@ -288,24 +311,24 @@ class client {
     }
     /// The name in this reply outlives it: see `connect_options::queue_names_kept`.
     owned<spec::queue::declare_ok> request(const spec::queue::declare& method,
-                                           timeout within = {}) const;
+                                           const timeout& within = {}) const;
     /// Takes one message, to be settled by this client's `ack`, `nack` or `reject`.
-    [[nodiscard]] got request(const spec::basic::get& method, timeout within = {}) const;
+    [[nodiscard]] got request(const spec::basic::get& method, const timeout& within = {}) const;
     settle_result ack(delivery_id which) const;
     settle_result nack(delivery_id which, bool requeue) const;
     settle_result reject(delivery_id which, bool requeue) const;
 
     [[nodiscard]] publisher open_publisher(const publisher_options& options = {},
-                                           timeout within = {}) const;
+                                           const timeout& within = {}) const;
     [[nodiscard]] consumer open_consumer(std::string_view queue,
                                          const consumer_options& options = {},
-                                         timeout within = {}) const;
+                                         const timeout& within = {}) const;
     [[nodiscard]] rpc_client open_rpc_client(const rpc_options& options = {},
-                                             timeout within = {}) const;
+                                             const timeout& within = {}) const;
 
     /// Replaces the secret of this connection, and of later logins, before it expires.
     void update_secret(std::string_view new_secret, std::string_view reason,
-                       timeout within = {}) const;
+                       const timeout& within = {}) const;
 
     /// The present name of a server-named queue, which gets another on each connection.
     [[nodiscard]] std::string queue_name(std::string_view declared) const;
@@ -333,13 +356,13 @@ class client {
     /// *Errors*: errc::messages_unconfirmed if it gives up, or if a failure was not read: that of a
     /// dropped outcome or `pending`, or one that a batch still holds. Also the failure of such a
     /// task.
-    void close(timeout within = {}) const;
+    void close(const timeout& within = {}) const;
 
   private:
     friend class work_queue;
     struct state;
     std::shared_ptr<const detail::blocking_owner> shared_state() const;
-    std::string reply_to(proto::encoded_method method, timeout within) const;
+    std::string reply_to(proto::encoded_method method, const timeout& within) const;
 
     std::shared_ptr<state> state_;
 };
@@ -352,12 +375,12 @@ class [[nodiscard]] pending {
     explicit operator bool() const { return task_ != nullptr; }
 
     /// Waits until the operation has ended, and returns its result or throws its error. It may be
-    /// called again.
-    Result get() const;
+    /// called again. It has no default timeout, and the operation goes on after one.
+    Result get(const timeout& within = {}) const;
     /// True if `get` would not wait.
     [[nodiscard]] bool is_ready() const;
     /// Waits for at most that long, and returns `is_ready`. The operation goes on.
-    [[nodiscard]] bool wait_for(std::chrono::milliseconds longest) const;
+    [[nodiscard]] bool wait_for(const timeout& longest) const;
     /// Ends the operation, unless it has ended: `get` then throws std::errc::operation_canceled. A
     /// task that was already sent can still run.
     void cancel() const;
@@ -378,25 +401,31 @@ class work_queue {
 
     /// Checks that the queue exists, or creates it.
     [[nodiscard]] static work_queue open(const client& on, std::string_view name,
-                                         const work_queue_options& options = {});
+                                         const work_queue_options& options = {},
+                                         const timeout& within = {});
 
-    /// Returns the task's id when the broker has confirmed it.
-    std::string submit(body_view body, const task_options& options = {}) const;
+    /// Returns the task's id when the broker has confirmed it. Here and below, a time in `within`
+    /// replaces `task_options::timeout`, and a stop during the call is like `pending::cancel`.
+    std::string submit(body_view body, const task_options& options = {},
+                       const timeout& within = {}) const;
     /// Submits a task and waits for its result. A task that has failed is a result, not an error.
-    [[nodiscard]] task_result call(body_view body, const task_options& options = {}) const;
+    [[nodiscard]] task_result call(body_view body, const task_options& options = {},
+                                   const timeout& within = {}) const;
 
     /// The same without waiting for the end, so that one thread can have many tasks in flight. They
     /// wait for room at the default limits of `work_queue_options`, within the task's timeout.
-    pending<std::string> start_submit(body_view body, const task_options& options = {}) const;
-    pending<task_result> start_call(body_view body, const task_options& options = {}) const;
+    pending<std::string> start_submit(body_view body, const task_options& options = {},
+                                      const timeout& within = {}) const;
+    pending<task_result> start_call(body_view body, const task_options& options = {},
+                                    const timeout& within = {}) const;
 
     /// Fails the calls in flight, waits for the submits, and deletes the reply queue.
-    void close(timeout within = {}) const;
+    void close(const timeout& within = {}) const;
 
   private:
     struct state;
     template <class Result>
-    pending<Result> start(detail::task_request request) const;
+    pending<Result> start(detail::task_request request, const timeout& within) const;
 
     std::shared_ptr<state> state_;
 };

@@ -132,7 +132,7 @@ struct client::state : detail::blocking_owner, std::enable_shared_from_this<stat
 
     template <class Take>
     static void request(const std::shared_ptr<state>& self, proto::encoded_method method,
-                        timeout within, Take take) {
+                        const timeout& within, Take take) {
         blocking_call call{self, within};
         auto& core = self->core();
         const auto start = [&](operation_id operation, auto done) {
@@ -142,7 +142,7 @@ struct client::state : detail::blocking_owner, std::enable_shared_from_this<stat
     }
     template <class Method>
     static reply<Method> request(const std::shared_ptr<state>& self, const Method& method,
-                                 timeout within) {
+                                 const timeout& within) {
         auto& shared = require_state(self).core().queue().records();
         reply<Method> result;
         request(self, proto::encode_method(method), within, [&](const proto::event::reply* answer) {
@@ -161,8 +161,8 @@ struct client::state : detail::blocking_owner, std::enable_shared_from_this<stat
     /// `finish` turns what was opened into that state's core.
     template <class Member, class Open, class Finish = std::identity>
     static std::shared_ptr<Member> open_member(std::shared_ptr<state> self,
-                                               std::string_view awaited, timeout within, Open open,
-                                               Finish finish = {}) {
+                                               std::string_view awaited, const timeout& within,
+                                               Open open, Finish finish = {}) {
         blocking_call call{self, within};
         decltype(Member::held) opened;
         try {
@@ -184,11 +184,11 @@ struct client::state : detail::blocking_owner, std::enable_shared_from_this<stat
     detail::exit_listener at_exit = [this](time_point& deadline) { on_exit(deadline); };
 };
 
-client::client(const client_options& options, const timing& times)
+client::client(const client_options& options, const timing& times, const timeout& within)
     : state_(make_blocking_state<state>(times)) {
     auto& context = *state_->context;
     auto adopted = context.adopt_callbacks(options);
-    blocking_call call{state_, {}};
+    blocking_call call{state_, within};
     state_->held = detail::handle{std::make_shared<client_core>(context.loop.make_queue(),
                                                                 std::move(adopted), &context.host)};
     auto& core = state_->core();
@@ -200,10 +200,8 @@ client::client(const client_options& options, const timing& times)
     failure fault;
     if (!call.await(core, std::bind_front(&client_core::start, &core),
                     [&](const failure& outcome) { fault = outcome; }))
-        fault = detail::failure_with(
-            errc::request_timed_out,
-            call.waited_for("a connection") + ": " +
-                (core.last_fault() ? describe(core.last_fault()) : "no answer"));
+        fault = call.interruption("a connection: " +
+                                  (core.last_fault() ? describe(core.last_fault()) : "no answer"));
     if (fault)
         throw error{fault};
     state_->is_open = true;
@@ -214,7 +212,7 @@ std::shared_ptr<const detail::blocking_owner> client::shared_state() const {
     return state_;
 }
 
-std::string client::reply_to(proto::encoded_method method, timeout within) const {
+std::string client::reply_to(proto::encoded_method method, const timeout& within) const {
     std::string arguments;
     state::request(state_, std::move(method), within,
                    [&](const proto::event::reply* answer) { arguments = answer->arguments; });
@@ -222,11 +220,11 @@ std::string client::reply_to(proto::encoded_method method, timeout within) const
 }
 
 owned<spec::queue::declare_ok> client::request(const spec::queue::declare& method,
-                                               timeout within) const {
+                                               const timeout& within) const {
     return state::request(state_, method, within);
 }
 
-got client::request(const spec::basic::get& method, timeout within) const {
+got client::request(const spec::basic::get& method, const timeout& within) const {
     return state::request(state_, method, within);
 }
 
@@ -242,7 +240,7 @@ settle_result client::reject(delivery_id which, bool requeue) const {
     return state::settle(state_, which, spec::basic::reject{which.delivery_tag, requeue});
 }
 
-publisher client::open_publisher(const publisher_options& options, timeout within) const {
+publisher client::open_publisher(const publisher_options& options, const timeout& within) const {
     const auto open = [&](client_core& core, operation_id operation, auto done) {
         core.open_publisher(options, operation, done);
     };
@@ -251,7 +249,7 @@ publisher client::open_publisher(const publisher_options& options, timeout withi
 }
 
 consumer client::open_consumer(std::string_view queue, const consumer_options& options,
-                               timeout within) const {
+                               const timeout& within) const {
     const auto open = [&](client_core& core, operation_id operation, auto done) {
         core.open_consumer({queue, options}, operation, done);
     };
@@ -260,7 +258,7 @@ consumer client::open_consumer(std::string_view queue, const consumer_options& o
     return consumer{std::move(opened)};
 }
 
-rpc_client client::open_rpc_client(const rpc_options& options, timeout within) const {
+rpc_client client::open_rpc_client(const rpc_options& options, const timeout& within) const {
     const auto open = [](client_core& core, operation_id operation, auto done) {
         core.open_consumer(rpc_core::replies(), operation, done);
     };
@@ -270,7 +268,7 @@ rpc_client client::open_rpc_client(const rpc_options& options, timeout within) c
 }
 
 void client::update_secret(std::string_view new_secret, std::string_view reason,
-                           timeout within) const {
+                           const timeout& within) const {
     using method = spec::connection::update_secret;
     blocking_call call{state_, within};
     auto& core = state_->core();
@@ -327,7 +325,7 @@ void client::stop_on_signals(std::initializer_list<int> numbers) const {
     detail::watch_signals(loop.get_executor(), numbers, [&loop] { loop.stop(); });
 }
 
-void client::close(timeout within) const {
+void client::close(const timeout& within) const {
     await_close(state_,
                 "the connection to close; unconfirmed messages and tasks may not have arrived",
                 within);

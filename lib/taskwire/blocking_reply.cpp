@@ -21,7 +21,7 @@ bool is_rejected(const publish_outcome& outcome) {
     return code == reply_code::precondition_failed || proto::is_invalid_message(code);
 }
 
-publish_outcome not_sent(errc code, std::string text) {
+publish_outcome not_sent(std::error_code code, std::string text) {
     return {publish_outcome::kind::refused, code, std::move(text)};
 }
 
@@ -31,7 +31,7 @@ publish_outcome not_sent(errc code, std::string text) {
 /// no other reply is lost. A reply is not mandatory, so a caller that has gone causes no requeue.
 publish_outcome consumer::state::publish_reply(std::string_view address,
                                                const spec::basic::properties& properties,
-                                               body_view body, timeout within) {
+                                               body_view body, const timeout& within) {
     publisher channel;
     {
         const detail::shared_loop::visit locked{context->loop};
@@ -44,9 +44,10 @@ publish_outcome consumer::state::publish_reply(std::string_view address,
         if (!channel)
             channel = owner.open_publisher(reply_publishing, within);
     } catch (const error& fault) {
-        if (fault.code() != errc::request_timed_out)
+        if (fault.code() != errc::request_timed_out &&
+            fault.code() != std::errc::operation_canceled)
             throw;
-        return not_sent(errc::request_timed_out, fault.what());
+        return not_sent(fault.code(), fault.what());
     }
     auto outcome =
         channel.publish({.routing_key = address, .mandatory = false}, properties, body, within);
@@ -56,7 +57,8 @@ publish_outcome consumer::state::publish_reply(std::string_view address,
 }
 
 publish_outcome consumer::reply(const delivery& request, body_view body,
-                                const spec::basic::properties& properties, timeout within) const {
+                                const spec::basic::properties& properties,
+                                const timeout& within) const {
     bool needs_settling = false;
     {
         const detail::blocking_call call{state_};
@@ -83,7 +85,7 @@ publish_outcome consumer::reply(const delivery& request, body_view body,
     auto outcome = send(properties, body);
     if (is_rejected(outcome)) {
         const auto notice = detail::error_response("the reply cannot be sent: " + outcome.text());
-        send({.headers = notice.headers}, {});
+        send({.headers = notice.headers.view()}, {});
     }
     if (needs_settling && (outcome.confirmed() || is_rejected(outcome)))
         ack(request);

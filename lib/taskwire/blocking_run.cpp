@@ -3,6 +3,7 @@
 
 #include <exception>
 #include <functional>
+#include <system_error>
 
 #include <taskwire/detail/blocking/blocking_states.hpp>
 #include <taskwire/detail/handlers/handler_observer.hpp>
@@ -15,13 +16,22 @@ namespace {
     throw error{detail::failure_with(make_error_code(std::errc::invalid_argument), remedy)};
 }
 
+bool is_cancellation(const std::exception_ptr& thrown) try {
+    std::rethrow_exception(thrown);
+} catch (const std::system_error& fault) {
+    return fault.code() == std::errc::operation_canceled;
+} catch (...) {
+    return false;
+}
+
 } // namespace
 
 /// One thread in `run`. The threads of a consumer share a `handler_driver`.
 class consumer::runner {
   public:
-    runner(consumer source, const erased_handler& handler, const run_options& options)
-        : source_(std::move(source)), handler_(handler) {
+    runner(consumer source, const erased_handler& handler, const run_options& options,
+           const std::stop_token& token)
+        : source_(std::move(source)), handler_(handler), limit_(wait_limit::no_limit, token) {
         const detail::blocking_call call{source_.state_};
         if (options.concurrency != 1)
             refuse_run("a blocking run starts no threads; leave run_options::concurrency at 1, and "
@@ -60,7 +70,10 @@ class consumer::runner {
     void run() {
         while (take_call()) {
             response answer;
-            if (const auto thrown = call_handler(answer))
+            const auto thrown = call_handler(answer);
+            if (thrown && limit_.token().stop_requested() && is_cancellation(thrown))
+                return on_interrupted();
+            if (thrown)
                 on_threw(thrown);
             else if (!handler_.replies || !reply_without_confirm(answer))
                 on_returned(answer);
@@ -84,25 +97,37 @@ class consumer::runner {
     detail::handler_driver& driver() const { return *shared().handlers; }
     bool is_stopped() const { return shared().context->loop.is_stopped(); }
 
+    /// A token does not stop the machine, which goes on for other threads and for a later `run`.
+    /// Like a stop of the client, it leaves the handler one last batch. Needs the lock.
+    bool continues_after_token() {
+        if (shared().ignores_stop())
+            return true;
+        if (!handler_.batching || std::exchange(has_had_last_batch_, true))
+            return false;
+        driver().machine().hurry_batch();
+        return true;
+    }
+
     /// False after a stop, and when the program has ended the consumer.
     bool take_call() {
-        detail::blocking_call call{source_.state_, std::chrono::milliseconds::max()};
+        detail::blocking_call call{source_.state_, limit_};
         while (true) {
+            if (call.is_stopped() && !continues_after_token())
+                return false;
             if (is_stopped())
                 driver().machine().stop(/*finishes_ready=*/shared().ignores_stop());
             if (driver().take_call(call_)) {
                 call.linger();
                 return is_calling_ = true;
             }
-            if (is_stopped() || driver().machine().is_exhausted())
+            if (is_stopped() || call.is_stopped() || driver().machine().is_exhausted())
                 break;
             shared().halves.on_wait();
             call.await(
                 driver(), std::bind_front(&detail::handler_driver::await_call, &driver()),
                 [](const failure&) {}, /*is_stoppable=*/true);
         }
-        if (is_stopped() || shared().is_closed ||
-            detail::is_orderly(core().ended(), *core().channel()))
+        if (is_stopped() || call.is_stopped() || shared().was_ended_by_program())
             return false;
         throw error{driver().with_remedy(core().ended())};
     }
@@ -165,6 +190,13 @@ class consumer::runner {
         return true;
     }
 
+    /// The token has ended a call inside the handler, so the message is not at fault.
+    void on_interrupted() {
+        const settling_lock locked{source_};
+        driver().machine().on_unstarted(std::move(call_));
+        end_call();
+    }
+
     /// The machine may have to learn from the broker whether the queue is a stream. A stop does not
     /// end that wait, because a close could then overtake the reject.
     void on_threw(const std::exception_ptr& thrown) {
@@ -185,13 +217,16 @@ class consumer::runner {
 
     const consumer source_; ///< a copy, because the caller's handle may be destroyed meanwhile
     const erased_handler& handler_;
+    const wait_limit limit_;
     detail::handler_observer observer_;
     detail::handler_call call_;
     bool is_calling_ = false;
+    bool has_had_last_batch_ = false;
 };
 
-void consumer::run_function(const erased_handler& handler, const run_options& options) const {
-    runner{*this, handler, options}.run();
+void consumer::run_function(const erased_handler& handler, const run_options& options,
+                            const std::stop_token& token) const {
+    runner{*this, handler, options, token}.run();
 }
 
 } // namespace taskwire::blocking

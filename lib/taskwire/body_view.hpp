@@ -7,6 +7,7 @@
 #include <utility>
 
 #include <taskwire/lifetime.hpp>
+#include <taskwire/shared_string.hpp>
 
 namespace taskwire {
 namespace detail {
@@ -21,17 +22,6 @@ concept byte_range = !std::convertible_to<Bytes, std::string_view> && requires(B
     std::size(bytes);
     requires byte_like<std::remove_cvref_t<decltype(*std::data(bytes))>>;
 };
-
-/// The text of a `char` array ends at its first NUL, or else with the array.
-template <class Text>
-std::string_view text_of(Text&& text) {
-    if constexpr (std::is_bounded_array_v<std::remove_reference_t<Text>>) {
-        const std::string_view whole{std::data(text), std::size(text)};
-        return whole.substr(0, whole.find('\0'));
-    } else {
-        return std::string_view(std::forward<Text>(text));
-    }
-}
 
 } // namespace detail
 

@@ -148,8 +148,8 @@ auto channel::publish(const spec::basic::publish& method, const spec::basic::pro
                                         self, detail::without_mandatory(method), properties,
                                         detail::offered_body{std::forward<Body>(body)})
                                         .code);
-                    done(self.publish({detail::without_mandatory(method),
-                                       detail::published_properties{method, properties}.get()},
+                    done(self.publish(detail::published_head(detail::without_mandatory(method),
+                                                             properties),
                                       detail::offered_body{std::forward<Body>(body)})
                              .code);
                 });

@@ -72,26 +72,21 @@ using any_client_event = std::variant<client_event::lost, client_event::waiting,
                                       client_event::recovered, client_event::completed>;
 
 /// The options of a `client`.
-class client_options {
-  public:
-    client_options() = default;
-
+struct client_options {
     /// From one URI, or several separated by commas; see `connect_options::from_uri`.
     static client_options from_uri(std::string_view uris) {
-        client_options result;
-        result.connect = connect_options::from_uri(uris);
-        return result;
+        return {.connect = connect_options::from_uri(uris)};
     }
 
-    connect_options connect;
+    connect_options connect{};
     /// When to try again, and for how long; the client sets `endpoint_count`.
-    proto::recovery_options recovery;
+    proto::recovery_options recovery{};
     /// Called on the client's strand, in order with completions there: deliveries of the lost
     /// connection come before `lost`. Must not throw. If neither this nor `connect.on_log` is set,
     /// what cannot be restored is reported on stderr.
-    std::function<void(const any_client_event&)> on_event;
+    std::function<void(const any_client_event&)> on_event{};
     /// Seed of the pauses' jitter; nullopt: a random one.
-    std::optional<std::uint64_t> seed;
+    std::optional<std::uint64_t> seed{};
     /// How long `request` waits during a reconnect, until the topology is restored. It then fails
     /// with the reason why there is no connection. A request that was already sent when the
     /// connection is lost still fails, because the broker may have executed it.
@@ -104,7 +99,7 @@ class client_options {
     /// Like any reconnect, this costs the client its exclusive queues and unsettled deliveries.
     bool leave_silent_node = false;
     /// Sees each publish and each call of a handler, for tracing and metrics.
-    taskwire::observer observer;
+    taskwire::observer observer{};
 };
 
 } // namespace taskwire

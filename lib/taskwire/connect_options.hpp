@@ -27,26 +27,24 @@ struct endpoint {
 std::string to_string(const endpoint& where);
 
 /// The options of `connection::connect`.
-class connect_options {
-  public:
-    connect_options() = default;
-
+struct connect_options {
     /// From one URI, or several separated by commas: their hosts are tried in turn, all else is the
     /// first one's. The others may repeat its user, password and virtual host, or leave them out.
     /// *Errors*: throws std::system_error with errc::bad_uri, also if they name another of these;
     /// passwords are not in its text.
     static connect_options from_uri(std::string_view uris);
 
-    std::vector<endpoint> endpoints{endpoint{}};
-    proto::connection_options protocol;
-    tls_options tls; ///< of the endpoints with `tls`
+    /// By default one, on localhost.
+    std::vector<endpoint> endpoints = std::vector<endpoint>(1);
+    proto::connection_options protocol{};
+    tls_options tls{}; ///< of the endpoints with `tls`
 
     /// Called on the connection's strand before each login, for example to get a token that
     /// expires. What it writes replaces `protocol.credentials`; an error ends the attempt. It must
     /// not throw then. It blocks the thread that runs the strand. It is also called to renew the
     /// secret of an open connection: before `expires_at`, and when the broker refuses an expired
     /// token. An error or exception in a renewal is only logged.
-    std::function<std::error_code(proto::credentials&)> credentials_provider;
+    std::function<std::error_code(proto::credentials&)> credentials_provider{};
 
     /// For resolving a name, for connecting to one of its addresses and for TLS, each; the login
     /// has its own deadline. A silent address holds up the next one for a quarter of a second only.
@@ -54,18 +52,18 @@ class connect_options {
 
     /// Called on the connection's strand when the broker stops or resumes reading. Not called when
     /// a blocked connection ends.
-    std::function<void(bool blocked, std::string_view reason)> on_blocked;
+    std::function<void(bool blocked, std::string_view reason)> on_blocked{};
 
     /// Unknown query parameters of the URIs. Each causes a warning, unless you clear this list.
-    std::vector<std::string> unknown_parameters;
+    std::vector<std::string> unknown_parameters{};
 
     /// Called on the connection's strand with each line of the log; there is none for a message
     /// that goes well. Must not throw.
-    log_callback on_log;
+    log_callback on_log{};
 
     /// Your own way to an endpoint, in place of resolving and connecting: see `dial.hpp`. Called on
     /// the connection's strand for each attempt; it must not block.
-    std::function<void(const dial_attempt&)> dial;
+    std::function<void(const dial_attempt&)> dial{};
 
     /// The name in a reply to queue.declare outlives that reply: it is valid while a handle on the
     /// connection or client lives, until so many other queues have been declared there.
@@ -73,7 +71,7 @@ class connect_options {
 
     /// Called on the connection's strand after each login, with the endpoint that has accepted it.
     /// Must not throw.
-    std::function<void(const endpoint&)> on_connected;
+    std::function<void(const endpoint&)> on_connected{};
 
     /// A consumer's consecutive acknowledgements that leave in the same write become one frame with
     /// `multiple`, which costs the broker less. Only `consumer_options::ack_delay` delays one for

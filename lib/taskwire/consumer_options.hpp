@@ -6,7 +6,7 @@
 #include <string_view>
 
 #include <taskwire/enum_name.hpp>
-#include <taskwire/field_types.hpp>
+#include <taskwire/shared_string.hpp>
 #include <taskwire/table.hpp>
 
 namespace taskwire {
@@ -63,7 +63,7 @@ enum class on_close {
 /// The enumerator's name, for `to_string` and `operator<<`.
 std::string_view name_of(detail::name_tag, on_close value);
 
-/// How a consumer takes its messages. Views need to live only for the call that opens it.
+/// How a consumer takes its messages.
 struct consumer_options {
     /// Unacknowledged deliveries at a time. 1 is fair dispatch: a busy consumer gets nothing more.
     /// 0 is "no limit", bounded by `delivery_count_max` and `delivery_bytes_max`.
@@ -74,12 +74,12 @@ struct consumer_options {
     bool no_local = false;
     /// Empty: the broker names it. When it consumes again on the same channel, "-2" is appended,
     /// then "-3", and so on; a long tag is cut to make room.
-    text_view consumer_tag{};
+    shared_string consumer_tag{};
     /// x-priority, x-stream-offset, x-consumer-timeout, … After a loss a client's consumer of a
     /// stream goes on behind the last offset up to which it has settled all. If nothing has come
     /// yet and x-stream-offset is "next" or absent, it goes on from the second in which it began,
     /// by this machine's clock.
-    table_view arguments{};
+    shared_table arguments{};
     /// Deliveries that wait for `next()`, and their bytes; for more see `on_overflow`. One delivery
     /// may always wait, whatever its size, and so may two batches for each handler.
     std::size_t delivery_count_max = 65'535;
@@ -110,7 +110,7 @@ struct consumer_options {
     bool save_at_delivery_limit = true;
     /// The queue for those copies, and for messages that `run` gives up; empty is `QUEUE.failed`.
     /// With a name, a temporary queue or one with a dead-letter exchange also gives up to it.
-    text_view failed_queue{};
+    shared_string failed_queue{};
     /// A task that arrives before its `task_options::delay` is over goes back to a retry queue.
     /// This does not apply to a stream, `no_ack`, `on_demand`, or an exclusive or auto-delete
     /// queue.

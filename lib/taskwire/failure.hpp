@@ -1,7 +1,10 @@
 #pragma once
 
+#include <concepts>
 #include <exception>
+#include <format>
 #include <memory>
+#include <ostream>
 #include <string>
 #include <system_error>
 
@@ -48,6 +51,41 @@ class error : public std::system_error {
 };
 
 namespace detail {
+
+template <class Error>
+concept printable_error =
+    std::same_as<Error, failure> || std::same_as<Error, close_reason> || std::same_as<Error, error>;
+
+/// Errors convert to this, so that a program's own overloads win: see `enum_name`.
+class printed_error {
+  public:
+    template <printable_error Error>
+    printed_error(const Error& fault) {
+        if constexpr (std::same_as<Error, error>)
+            text_ = fault.what();
+        else
+            text_ = describe(fault);
+    }
+
+    const std::string& text() const { return text_; }
+
+  private:
+    std::string text_;
+};
+
+} // namespace detail
+
+/// Prints a `failure` or a `close_reason` like `describe`, and an `error` like its `what`.
+template <class = void>
+std::ostream& operator<<(std::ostream& stream, const detail::printed_error& fault) {
+    return stream << fault.text();
+}
+
+namespace proto {
+using taskwire::operator<<;
+} // namespace proto
+
+namespace detail {
 std::exception_ptr to_exception(const failure& what);
 /// A failure with a text of ours.
 failure failure_with(std::error_code code, std::string text);
@@ -61,3 +99,6 @@ std::string what_of(const std::exception_ptr& thrown);
 } // namespace detail
 
 } // namespace taskwire
+
+template <taskwire::detail::printable_error Error>
+struct std::formatter<Error> : taskwire::detail::text_formatter<taskwire::detail::printed_error> {};

@@ -73,14 +73,11 @@ bool loop_client::dispatch() {
     return self.dispatch();
 }
 
-void loop_client::run() {
-    run_for(std::chrono::milliseconds::max());
-}
-
-void loop_client::run_for(std::chrono::milliseconds longest) {
+void loop_client::run(const wait_limit& limit) {
     auto& self = usable_state();
     const auto owner = state_; // a callback may destroy this client
-    self.run_until(detail::deadline_after(longest));
+    self.run_until(detail::deadline_after(limit.time_left().value_or(wait_limit::no_limit)),
+                   limit.token());
 }
 
 void loop_client::send(proto::encoded_method method,

@@ -22,6 +22,7 @@
 #include <taskwire/publisher_options.hpp>
 #include <taskwire/run_options.hpp>
 #include <taskwire/version.hpp>
+#include <taskwire/wait_limit.hpp>
 
 namespace taskwire {
 namespace detail {
@@ -151,13 +152,13 @@ class loop_client {
     /// *Errors*: passes a callback's exception on; the other callbacks stay due.
     bool dispatch();
     /// Waits and dispatches until `is_closed`, or until a callback has destroyed the client. To end
-    /// it, call `close` from a callback or from another thread.
+    /// it, call `close` from a callback or from another thread. It also returns at a limit, and
+    /// leaves the client open then. It dispatches at least once, and does not interrupt a callback.
     /// *Errors*: passes a callback's exception on, and can then be called again. Throws
     /// `taskwire::error` inside a callback, and while another thread is in `run`.
-    void run();
-    /// Like `run`, but also returns after this time. It dispatches at least once, and does not
-    /// interrupt a callback.
-    void run_for(std::chrono::milliseconds longest);
+    void run(const wait_limit& limit = {});
+    /// The same as `run`.
+    void run_for(const wait_limit& longest) { run(longest); }
 
     /// Sends a method. What it declares or binds is restored after a connection loss, even if the
     /// loss interrupts the request. Without a connection, the request waits for

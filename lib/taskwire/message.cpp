@@ -13,18 +13,32 @@ constexpr std::size_t body_copied_max = std::size_t{4} * 1024;
 
 /// For properties that were validated when they were received.
 struct trusting_decoder : wire::decoder {
-    void table_property(int flag, std::string_view, std::optional<table_view>& fields) {
+    void table_property(int flag, std::string_view, std::optional<shared_table>& fields) {
         if (is_present(flag))
-            fields = table_view::of_validated(in.longstr());
+            fields.emplace(table_view::of_validated(in.longstr()));
+    }
+};
+
+/// The same for properties that outlive their list.
+struct copying_decoder : wire::decoder {
+    void shortstr_property(int flag, std::string_view, std::optional<shared_string>& text,
+                           const wire::string_rule&) {
+        if (is_present(flag))
+            text = std::string{in.shortstr()};
+    }
+    void table_property(int flag, std::string_view, std::optional<shared_table>& fields) {
+        if (is_present(flag))
+            fields = taskwire::table{table_view::of_validated(in.longstr())};
     }
 };
 
 /// Inlined, so that a caller pays only for the properties that it uses.
+template <class Decoder = trusting_decoder>
 TASKWIRE_INLINE spec::basic::properties decode_validated(std::string_view list) {
     spec::basic::properties result;
     wire::reader in{list};
     if (!list.empty())
-        wire::decode_properties(in, result, trusting_decoder{{in}});
+        wire::decode_properties(in, result, Decoder{{in}});
     return result;
 }
 
@@ -133,11 +147,19 @@ std::optional<std::uint64_t> delivery::number(std::string_view header) const {
     return value < 0 ? std::nullopt : std::optional{static_cast<std::uint64_t>(value)};
 }
 
-spec::basic::properties delivery::properties() const {
+spec::basic::properties delivery::properties() const& {
     return decode_validated(part(properties_at(), property_list_size_));
 }
 
-table_view delivery::headers() const {
+spec::basic::properties delivery::properties() const&& {
+    return decode_validated<copying_decoder>(part(properties_at(), property_list_size_));
+}
+
+std::vector<std::uint8_t> delivery::body_bytes() const&& {
+    return {std::from_range, body_bytes()};
+}
+
+table_view delivery::headers() const& {
     const auto list = part(properties_at(), property_list_size_);
     return decode_validated(list).headers.value_or(table_view{});
 }

@@ -4,8 +4,10 @@
 #include <memory>
 #include <optional>
 #include <span>
+#include <string>
 #include <string_view>
 #include <system_error>
+#include <vector>
 
 #include <taskwire/detail/async/body_pool.hpp>
 #include <taskwire/lifetime.hpp>
@@ -77,7 +79,7 @@ class TASKWIRE_OWNER delivery : private detail::no_adl::delivery_fields {
     delivery(proto::channel_id channel, const spec::basic::get_ok& method,
              const proto::content& message);
 
-    std::string_view consumer_tag() const TASKWIRE_LIFETIMEBOUND {
+    std::string_view consumer_tag() const& TASKWIRE_LIFETIMEBOUND {
         return part(0, consumer_tag_size_);
     }
     std::uint64_t delivery_tag() const { return delivery_tag_; }
@@ -90,27 +92,35 @@ class TASKWIRE_OWNER delivery : private detail::no_adl::delivery_fields {
     /// Its place in the stream that it comes from (x-stream-offset). A message that was copied from
     /// a stream to a queue of another type may have kept it.
     std::optional<std::uint64_t> stream_offset() const { return number("x-stream-offset"); }
-    std::string_view exchange() const TASKWIRE_LIFETIMEBOUND {
+    std::string_view exchange() const& TASKWIRE_LIFETIMEBOUND {
         return part(consumer_tag_size_, exchange_size_);
     }
-    std::string_view routing_key() const TASKWIRE_LIFETIMEBOUND {
+    std::string_view routing_key() const& TASKWIRE_LIFETIMEBOUND {
         return part(std::size_t{consumer_tag_size_} + exchange_size_, routing_key_size_);
     }
-    spec::basic::properties properties() const TASKWIRE_LIFETIMEBOUND;
-    /// Empty if it has none. A range-for may take this, but not `*properties().headers`, which
-    /// refers to a temporary.
-    table_view headers() const TASKWIRE_LIFETIMEBOUND;
+    spec::basic::properties properties() const& TASKWIRE_LIFETIMEBOUND;
+    /// Empty if it has none.
+    table_view headers() const& TASKWIRE_LIFETIMEBOUND;
     /// Why a part of its headers cannot be read; none if all can. A value that nests deeper than
     /// `protocol.table_depth_max`, or is broken inside, is then a byte array among the headers: the
     /// message can be published again with all that it has.
     std::error_code headers_fault() const { return headers_fault_; }
-    std::string_view body() const TASKWIRE_LIFETIMEBOUND { return {body_address_, body_size_}; }
+    std::string_view body() const& TASKWIRE_LIFETIMEBOUND { return {body_address_, body_size_}; }
     /// The same body as bytes.
-    std::span<const std::uint8_t> body_bytes() const TASKWIRE_LIFETIMEBOUND {
+    std::span<const std::uint8_t> body_bytes() const& TASKWIRE_LIFETIMEBOUND {
         return {reinterpret_cast<const std::uint8_t*>(body().data()), body_size_};
     }
     /// Bytes of names, properties and body together.
     std::size_t size() const { return properties_at() + property_list_size_ + body_size_; }
+
+    /// A temporary delivery returns copies in place of views.
+    std::string consumer_tag() const&& { return std::string{consumer_tag()}; }
+    std::string exchange() const&& { return std::string{exchange()}; }
+    std::string routing_key() const&& { return std::string{routing_key()}; }
+    spec::basic::properties properties() const&&;
+    table headers() const&& { return table{headers()}; }
+    std::string body() const&& { return std::string{body()}; }
+    std::vector<std::uint8_t> body_bytes() const&&;
 
     /// The channel on which it can be settled: on any other it is `stale`.
     proto::channel_id channel() const { return channel_; }

@@ -4,20 +4,20 @@
 
 namespace taskwire {
 
-message_properties::message_properties(const spec::basic::properties& view)
-    : content_type(view.content_type),
-      content_encoding(view.content_encoding),
-      headers(view.headers.value_or(table_view{})),
-      delivery_mode(view.delivery_mode),
-      priority(view.priority),
-      correlation_id(view.correlation_id),
-      reply_to(view.reply_to),
-      expiration(view.expiration),
-      message_id(view.message_id),
-      timestamp(view.timestamp),
-      type(view.type),
-      user_id(view.user_id),
-      app_id(view.app_id) {}
+message_properties::message_properties(const spec::basic::properties& source)
+    : content_type(source.content_type),
+      content_encoding(source.content_encoding),
+      headers(source.headers.value_or(table_view{})),
+      delivery_mode(source.delivery_mode),
+      priority(source.priority),
+      correlation_id(source.correlation_id),
+      reply_to(source.reply_to),
+      expiration(source.expiration),
+      message_id(source.message_id),
+      timestamp(source.timestamp),
+      type(source.type),
+      user_id(source.user_id),
+      app_id(source.app_id) {}
 
 message_properties message_properties::for_forwarding(const delivery& message) {
     namespace names = detail::task_format;
@@ -34,7 +34,7 @@ message_properties message_properties::for_forwarding(const delivery& message) {
 message_properties::operator spec::basic::properties() const {
     return {.content_type = content_type,
             .content_encoding = content_encoding,
-            .headers = headers.empty() ? std::nullopt : std::optional{headers.view()},
+            .headers = headers.empty() ? std::nullopt : std::optional<shared_table>{headers},
             .delivery_mode = delivery_mode,
             .priority = priority,
             .correlation_id = correlation_id,

@@ -4,25 +4,24 @@
 #include <optional>
 #include <string>
 
-#include <taskwire/lifetime.hpp>
 #include <taskwire/message.hpp>
 #include <taskwire/spec.gen.hpp>
 #include <taskwire/table.hpp>
 
 namespace taskwire {
 
-/// The properties of a message, with strings and headers of their own. Pass it wherever a call
-/// takes the view `spec::basic::properties`.
+/// The properties of a message as plain strings and a table that you can change. It copies whatever
+/// it is given, even a view. Pass it wherever a call takes `spec::basic::properties`.
 ///
 ///     taskwire::message_properties properties;
 ///     properties.message_id = "order-" + std::to_string(number);
 ///     properties.headers.append("customer", 7);
-class TASKWIRE_OWNER message_properties {
+class message_properties {
   public:
     /// No property is set.
     message_properties() = default;
-    /// Copies all that the view refers to.
-    explicit message_properties(const spec::basic::properties& view);
+    /// Copies all strings and headers.
+    explicit message_properties(const spec::basic::properties& source);
     /// Copies the properties of a delivery exactly. To publish it again, use `for_forwarding`.
     explicit message_properties(const delivery& message)
         : message_properties(message.properties()) {}
@@ -31,8 +30,8 @@ class TASKWIRE_OWNER message_properties {
     /// `user_id`.
     [[nodiscard]] static message_properties for_forwarding(const delivery& message);
 
-    /// A view, which is valid until this object changes.
-    operator spec::basic::properties() const TASKWIRE_LIFETIMEBOUND;
+    /// A copy.
+    operator spec::basic::properties() const;
 
     /// Compares all properties.
     friend bool operator==(const message_properties&, const message_properties&) = default;
@@ -44,12 +43,12 @@ class TASKWIRE_OWNER message_properties {
     std::optional<std::uint8_t> priority;             ///< for a queue with priorities
     std::optional<std::string> correlation_id;        ///< matches a reply to its request
     std::optional<std::string> reply_to;              ///< the queue for the reply
-    std::optional<std::string> expiration;  ///< the time to live in milliseconds, in digits
-    std::optional<std::string> message_id;  ///< identifies the message, and its duplicates
-    std::optional<std::uint64_t> timestamp; ///< seconds since 1970
-    std::optional<std::string> type;        ///< the application's name for this kind of message
-    std::optional<std::string> user_id;     ///< the broker checks it against the login
-    std::optional<std::string> app_id;      ///< names the publishing application
+    optional_expiration<std::string> expiration;      ///< the time to live
+    std::optional<std::string> message_id; ///< identifies the message, and its duplicates
+    optional_timestamp timestamp;          ///< when it was sent
+    std::optional<std::string> type;       ///< the application's name for this kind of message
+    std::optional<std::string> user_id;    ///< the broker checks it against the login
+    std::optional<std::string> app_id;     ///< names the publishing application
 };
 
 } // namespace taskwire

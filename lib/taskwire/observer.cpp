@@ -6,7 +6,7 @@
 namespace taskwire {
 
 void observed_publish::add_header(std::string_view name, const table_value& value) {
-    if (!headers().find(name))
+    if (!headers().contains(name))
         set_header(name, value);
 }
 
@@ -14,10 +14,9 @@ void observed_publish::add_header(std::string_view name, const table_value& valu
 void observed_publish::set_header(std::string_view name, const table_value& value) {
     table updated{headers()};
     updated.erase(name).append(name, value);
-    if (!changes_)
-        changes_ = std::make_unique<changes>(changes{properties_, {}});
-    changes_->headers = std::move(updated);
-    changes_->properties.headers = changes_->headers.view();
+    if (!changed_)
+        changed_ = std::make_unique<spec::basic::properties>(properties_);
+    changed_->headers = updated;
 }
 
 void detail::end_abandoned(publish_observation& unfinished) noexcept {

@@ -116,9 +116,7 @@ class observed_publish {
     /// The exchange and the routing key.
     const spec::basic::publish& method() const { return method_; }
     /// The program's properties, with the headers that were added so far.
-    const spec::basic::properties& properties() const {
-        return changes_ ? changes_->properties : properties_;
-    }
+    const spec::basic::properties& properties() const { return changed_ ? *changed_ : properties_; }
     /// Empty if it has none. `add_header` and `set_header` invalidate this view.
     table_view headers() const { return properties().headers.value_or(table_view{}); }
     /// The body.
@@ -129,20 +127,15 @@ class observed_publish {
     /// Adds a header in place of all that have this name.
     void set_header(std::string_view name, const table_value& value);
     /// True if a header was added.
-    bool is_changed() const { return changes_ != nullptr; }
+    bool is_changed() const { return changed_ != nullptr; }
     /// Restores the program's headers.
-    void discard_changes() { changes_ = nullptr; }
+    void discard_changes() { changed_ = nullptr; }
 
   private:
-    struct changes {
-        spec::basic::properties properties;
-        table headers;
-    };
-
     const spec::basic::publish& method_;
     const spec::basic::properties& properties_;
     std::string_view body_;
-    std::unique_ptr<changes> changes_;
+    std::unique_ptr<spec::basic::properties> changed_;
 };
 
 /// A call of a handler that is about to start.

@@ -103,13 +103,13 @@ std::string format_value(const field_value& value) {
 /// A visitor for `spec::basic::properties::fields` that lists the properties that are set.
 struct property_collector {
     template <class Rules>
-    void shortstr_property(int /*bit*/, std::string_view name, const std::optional<text_view>& text,
-                           Rules /*rules*/) {
+    void shortstr_property(int /*bit*/, std::string_view name,
+                           const std::optional<shared_string>& text, Rules /*rules*/) {
         if (text)
             append_item(list, std::string{name} + ": " + format_text(*text));
     }
     void table_property(int /*bit*/, std::string_view name,
-                        const std::optional<table_view>& fields) {
+                        const std::optional<shared_table>& fields) {
         if (fields)
             append_item(list, std::string{name} + ": " + format_table(*fields));
     }
@@ -129,6 +129,10 @@ struct property_collector {
 };
 
 } // namespace
+
+std::string printed_fields::format(const field_value& value) {
+    return format_value(value);
+}
 
 std::string printed_fields::format(table_view fields) {
     return format_table(fields);

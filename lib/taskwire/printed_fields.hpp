@@ -1,6 +1,7 @@
 #pragma once
 
 #include <concepts>
+#include <format>
 #include <ostream>
 #include <string>
 
@@ -13,18 +14,22 @@ class message_properties;
 
 namespace detail {
 
+template <class Fields>
+concept printable_fields =
+    std::same_as<Fields, table> || std::derived_from<Fields, table_view> ||
+    std::derived_from<Fields, field_value> || std::same_as<Fields, spec::basic::properties> ||
+    std::same_as<Fields, message_properties>;
+
 /// Tables and properties convert to this, so that a program's own overloads win: see `enum_name`.
 class printed_fields {
   public:
-    template <class Fields>
-        requires std::same_as<Fields, table> || std::same_as<Fields, table_view> ||
-                 std::same_as<Fields, spec::basic::properties> ||
-                 std::same_as<Fields, message_properties>
+    template <printable_fields Fields>
     printed_fields(const Fields& fields) : text_(format(fields)) {}
 
     const std::string& text() const { return text_; }
 
   private:
+    static std::string format(const field_value& value);
     static std::string format(table_view fields);
     static std::string format(const spec::basic::properties& properties);
 
@@ -33,9 +38,10 @@ class printed_fields {
 
 } // namespace detail
 
-/// A table, or the properties that are set, in one line: `{type: "order", headers: {hops: 2}}`.
-/// The line is for people, and safe for a log: control characters and invalid UTF-8 become `?`.
-/// It is a template so that a program's overload for a view still wins for a `table`.
+/// A table, one of its values, or the properties that are set, in one line: `{type: "order",
+/// headers: {hops: 2}}`. The line is for people, and safe for a log: control characters and invalid
+/// UTF-8 become `?`. It is a template so that a program's overload for a view still wins for a
+/// `table`.
 template <class = void>
 std::string to_string(const detail::printed_fields& fields) {
     return fields.text();
@@ -53,3 +59,8 @@ using taskwire::operator<<;
 } // namespace spec::basic
 
 } // namespace taskwire
+
+template <taskwire::detail::printable_fields Fields>
+// NOLINTNEXTLINE(bugprone-std-namespace-modification): only for the library's own types
+struct std::formatter<Fields> : taskwire::detail::text_formatter<taskwire::detail::printed_fields> {
+};

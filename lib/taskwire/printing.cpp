@@ -10,10 +10,13 @@
 
 namespace taskwire {
 
+std::string detail::printed_outcome::text() const {
+    std::string line = to_string(outcome_->status());
+    return outcome_->text().empty() ? line : line.append(": ").append(outcome_->text());
+}
+
 std::string to_string(detail::printed_outcome printed) {
-    const publish_outcome& outcome = printed.get();
-    std::string line = to_string(outcome.status());
-    return outcome.text().empty() ? line : line.append(": ").append(outcome.text());
+    return printed.text();
 }
 
 std::ostream& operator<<(std::ostream& stream, detail::printed_outcome printed) {

@@ -1,6 +1,8 @@
 #pragma once
 
 #include <cassert>
+#include <concepts>
+#include <format>
 #include <memory>
 #include <string>
 #include <system_error>
@@ -62,11 +64,13 @@ class publish_outcome {
         return code_;
     }
     /// The broker's text or ours, in one line; empty when confirmed.
-    const std::string& text() const {
+    const std::string& text() const& {
         static const std::string none;
         mark_read();
         return details_ ? details_->text : none;
     }
+    /// A temporary outcome returns a string of its own.
+    std::string text() const&& { return text(); }
 
   private:
     friend class detail::publisher_core;
@@ -114,7 +118,7 @@ inline failure_notice* notice_of(const publish_outcome& outcome) {
 class printed_outcome {
   public:
     printed_outcome(const publish_outcome& outcome) : outcome_(&outcome) {}
-    const publish_outcome& get() const { return *outcome_; }
+    std::string text() const;
 
   private:
     const publish_outcome* outcome_;
@@ -130,3 +134,7 @@ std::string to_string(detail::printed_outcome printed);
 std::ostream& operator<<(std::ostream& stream, detail::printed_outcome printed);
 
 } // namespace taskwire
+
+template <std::same_as<taskwire::publish_outcome> Outcome>
+struct std::formatter<Outcome>
+    : taskwire::detail::text_formatter<taskwire::detail::printed_outcome> {};

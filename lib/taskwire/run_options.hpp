@@ -4,13 +4,10 @@
 #include <cstddef>
 #include <cstdint>
 #include <stdexcept>
-#include <string>
 #include <string_view>
-#include <utility>
 
-#include <taskwire/body_view.hpp>
 #include <taskwire/enum_name.hpp>
-#include <taskwire/table.hpp>
+#include <taskwire/response.hpp>
 
 namespace taskwire {
 
@@ -84,26 +81,5 @@ class permanent_error : public std::runtime_error {
   public:
     using std::runtime_error::runtime_error;
 };
-
-/// What a handler returns to answer a request. A string will do for a body alone.
-class response {
-  public:
-    response() = default;
-    explicit response(std::string bytes) : body(std::move(bytes)) {}
-    /// From a `char` array, which ends at its first NUL, if it has one.
-    template <std::size_t Size>
-    explicit response(const char (&text)[Size]) : body(detail::text_of(text)) {}
-    /// From a vector, an array or a span of bytes.
-    template <detail::byte_range Bytes>
-        requires(!std::convertible_to<Bytes, std::string>)
-    explicit response(Bytes&& bytes) : body(std::string_view{body_view{bytes}}) {}
-
-    std::string body;
-    std::string content_type; ///< empty: none
-    table headers;
-};
-
-/// The header of a reply that says why there is no result.
-inline constexpr std::string_view call_error_header = "taskwire-error";
 
 } // namespace taskwire

@@ -8,9 +8,9 @@
 #include <string_view>
 #include <utility>
 
-#include <taskwire/field_types.hpp>
 #include <taskwire/message.hpp>
 #include <taskwire/queue_type.hpp>
+#include <taskwire/shared_string.hpp>
 #include <taskwire/table.hpp>
 
 namespace taskwire {
@@ -31,18 +31,18 @@ struct work_queue_options {
     queue_type reply_queue_type = queue_type::classic;
 };
 
-/// The options of one task. Views need to live only for the call that takes them.
+/// The options of one task.
 struct task_options {
-    text_view id{}; ///< empty: a new UUID
+    shared_string id{}; ///< empty: a new UUID
     /// The earliest start: a time after publishing, or a point in time.
     std::optional<std::chrono::milliseconds> delay{};
     std::optional<std::chrono::system_clock::time_point> at{};
     /// A task that no worker has taken by then goes to the failed queue. Not for a delayed task.
     std::optional<std::chrono::milliseconds> ttl{};
     std::optional<std::uint8_t> priority{};
-    text_view type{};
-    text_view content_type{};
-    table_view headers{};
+    shared_string type{};
+    shared_string content_type{};
+    shared_table headers{};
     /// How long `submit` waits for the confirm, or `call` for the result, including outages. The
     /// default is `work_queue_options::timeout`, to which a call adds its task's delay.
     std::optional<std::chrono::milliseconds> timeout{};
@@ -57,17 +57,23 @@ class task_result {
     task_result(std::string task_id, const delivery& reply);
 
     bool ok() const { return is_ok_; }
-    const std::string& id() const { return id_; }
+    const std::string& id() const& { return id_; }
     /// The command's stdout, also if it has failed.
-    const std::string& output() const { return output_; }
+    const std::string& output() const& { return output_; }
     /// The exit status as a shell reports it; -1 if there is none, as after a worker's crash.
     int status() const { return status_; }
     /// Why it has failed, in one line; empty if it is `ok`.
-    const std::string& error() const { return error_; }
+    const std::string& error() const& { return error_; }
     /// The last 4 KiB of the command's stderr.
-    const std::string& stderr_tail() const { return stderr_tail_; }
+    const std::string& stderr_tail() const& { return stderr_tail_; }
     /// The number of the last attempt, from 1; 0 if the reply does not have it.
     int attempt() const { return attempt_; }
+
+    /// A temporary result returns strings of their own.
+    std::string id() && { return std::move(id_); }
+    std::string output() && { return std::move(output_); }
+    std::string error() && { return std::move(error_); }
+    std::string stderr_tail() && { return std::move(stderr_tail_); }
 
   private:
     std::string id_;

@@ -1,5 +1,6 @@
 #include <taskwire/work_queue.hpp>
 
+#include <algorithm>
 #include <functional>
 
 #include <taskwire/detail/blocking/blocking_member.hpp>
@@ -8,6 +9,14 @@ namespace taskwire::detail {
 
 /// Shared by a `pending` and the callback of its operation. Needs the loop's lock.
 struct blocking_task {
+    void cancel() {
+        if (has_ended)
+            return;
+        core->cancel(operation);
+        // The blocking API cannot name Asio's code.
+        fault = failure_with(make_error_code(std::errc::operation_canceled), reason_of(fault).text);
+    }
+
     work_queue_core* core = nullptr;
     operation_id operation = next_operation();
     bool has_ended = false;
@@ -22,15 +31,25 @@ struct blocking_task {
 namespace taskwire::blocking {
 namespace {
 
-/// Blocking calls have no timeout of their own. The core enforces the deadlines, because it can
-/// report whether the task was submitted.
-constexpr auto until_it_ends = std::chrono::milliseconds::max();
+/// The core enforces a task's timeout, because it can report whether the task was submitted. So the
+/// waits of a call have only its token.
+wait_limit token_of(const wait_limit& limit) {
+    return {wait_limit::no_limit, limit.token()};
+}
+
+/// Waits until a task has ended. A stop ends it.
+template <class Result>
+Result finish(const pending<Result>& task, const wait_limit& limit) {
+    if (limit.token().stop_possible() && !task.wait_for(token_of(limit)))
+        task.cancel();
+    return task.get();
+}
 
 } // namespace
 
 template <class Result>
-Result pending<Result>::get() const {
-    detail::blocking_call locked{queue_, until_it_ends};
+Result pending<Result>::get(const timeout& within) const {
+    detail::blocking_call locked{queue_, within, wait_limit::no_limit};
     const auto task = task_; // a global handle may be destroyed during the wait
     locked.linger();
     if (!task->has_ended)
@@ -53,8 +72,8 @@ bool pending<Result>::is_ready() const {
 }
 
 template <class Result>
-bool pending<Result>::wait_for(std::chrono::milliseconds longest) const {
-    detail::blocking_call locked{queue_, longest};
+bool pending<Result>::wait_for(const timeout& longest) const {
+    detail::blocking_call locked{queue_, longest, wait_limit::no_limit};
     const auto task = task_;
     if (!task->has_ended)
         locked.await(task->waiting, std::bind_front(&detail::waiters<>::add, &task->waiting),
@@ -65,12 +84,7 @@ bool pending<Result>::wait_for(std::chrono::milliseconds longest) const {
 template <class Result>
 void pending<Result>::cancel() const {
     const detail::blocking_call locked{queue_};
-    if (task_->has_ended)
-        return;
-    task_->core->cancel(task_->operation);
-    // The blocking API cannot name Asio's code.
-    task_->fault = detail::failure_with(make_error_code(std::errc::operation_canceled),
-                                        reason_of(task_->fault).text);
+    task_->cancel();
 }
 
 template class pending<std::string>;
@@ -87,9 +101,9 @@ struct work_queue::state : detail::blocking_member<detail::work_queue_core> {
 };
 
 work_queue work_queue::open(const client& on, std::string_view name,
-                            const work_queue_options& options) {
+                            const work_queue_options& options, const timeout& within) {
     const auto owner = on.shared_state();
-    detail::blocking_call locked{owner, until_it_ends};
+    detail::blocking_call locked{owner, within, wait_limit::no_limit};
     const auto core = std::make_shared<detail::work_queue_core>(owner->held.core(), name, options);
     detail::handle opened{core, owner->held.guard()};
     locked.demand("a work queue to open", *core,
@@ -100,12 +114,16 @@ work_queue work_queue::open(const client& on, std::string_view name,
 }
 
 template <class Result>
-pending<Result> work_queue::start(detail::task_request request) const {
+pending<Result> work_queue::start(detail::task_request request, const timeout& within) const {
+    if (const auto time = within.time_left())
+        request.timeout = std::max(*time, std::chrono::milliseconds{1});
     request = detail::require_state(state_).core().observed(std::move(request));
     pending<Result> started;
     started.queue_ = state_;
     started.task_ = std::make_shared<detail::blocking_task>();
-    detail::blocking_call locked{state_, until_it_ends};
+    detail::blocking_call locked{state_, token_of(within)};
+    if (locked.is_stopped())
+        throw error{locked.interruption("room; the task was not submitted")};
     locked.linger();
     auto& core = state_->core();
     started.task_->core = &core;
@@ -120,32 +138,37 @@ pending<Result> work_queue::start(detail::task_request request) const {
         },
         /*waits_for_room=*/true);
     while (!started.task_->has_ended && core.is_overfull())
-        locked.demand("room", core,
-                      std::bind_front(&detail::work_queue_core::wait_progress, &core));
+        if (!locked.await(core, std::bind_front(&detail::work_queue_core::wait_progress, &core),
+                          [](const failure&) {}))
+            started.task_->cancel();
     return started;
 }
 
-pending<std::string> work_queue::start_submit(body_view body, const task_options& options) const {
-    return start<std::string>({detail::task_request::kind::submit, body, options});
+pending<std::string> work_queue::start_submit(body_view body, const task_options& options,
+                                              const timeout& within) const {
+    return start<std::string>({detail::task_request::kind::submit, body, options}, within);
 }
 
-pending<task_result> work_queue::start_call(body_view body, const task_options& options) const {
-    return start<task_result>({detail::task_request::kind::call, body, options});
+pending<task_result> work_queue::start_call(body_view body, const task_options& options,
+                                            const timeout& within) const {
+    return start<task_result>({detail::task_request::kind::call, body, options}, within);
 }
 
-std::string work_queue::submit(body_view body, const task_options& options) const {
+std::string work_queue::submit(body_view body, const task_options& options,
+                               const timeout& within) const {
     detail::task_request request{detail::task_request::kind::submit, body, options};
     request.blocks_thread = true;
-    return start<std::string>(std::move(request)).get();
+    return finish(start<std::string>(std::move(request), within), within);
 }
 
-task_result work_queue::call(body_view body, const task_options& options) const {
+task_result work_queue::call(body_view body, const task_options& options,
+                             const timeout& within) const {
     detail::task_request request{detail::task_request::kind::call, body, options};
     request.blocks_thread = true;
-    return start<task_result>(std::move(request)).get();
+    return finish(start<task_result>(std::move(request), within), within);
 }
 
-void work_queue::close(timeout within) const {
+void work_queue::close(const timeout& within) const {
     detail::await_close(state_, "the work queue to close", within);
 }
 

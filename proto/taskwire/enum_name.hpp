@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstddef>
+#include <format>
 #include <initializer_list>
 #include <ostream>
 #include <string_view>
@@ -21,18 +22,30 @@ constexpr std::string_view name_at(Enum value, std::initializer_list<std::string
     return position < names.size() ? names.begin()[position] : "invalid";
 }
 
+template <class Enum>
+concept named_enum = std::is_enum_v<Enum> && requires(Enum value) { name_of(name_tag{}, value); };
+
 /// Any printable enumeration converts to this. Because that is a conversion, a program's own
 /// `to_string` or `operator<<` is always the better match, even if it is a template.
 class enum_name {
   public:
-    template <class Enum>
-        requires std::is_enum_v<Enum> && requires(Enum value) { name_of(name_tag{}, value); }
+    template <named_enum Enum>
     enum_name(Enum value) : text_(name_of(name_tag{}, value)) {}
 
     std::string_view text() const { return text_; }
 
   private:
     std::string_view text_;
+};
+
+/// Formats the `text()` of a class like `enum_name` as a string. The formatters that derive from it
+/// are partial specialisations, so that a program's own for one type wins.
+template <class Printed>
+struct text_formatter : std::formatter<std::string_view> {
+    template <class Context>
+    auto format(const Printed& value, Context& context) const {
+        return std::formatter<std::string_view>::format(value.text(), context);
+    }
 };
 
 } // namespace detail
@@ -60,3 +73,7 @@ using taskwire::operator<<;
 } // namespace spec
 
 } // namespace taskwire
+
+template <taskwire::detail::named_enum Enum>
+// NOLINTNEXTLINE(bugprone-std-namespace-modification): only for the library's own types
+struct std::formatter<Enum> : taskwire::detail::text_formatter<taskwire::detail::enum_name> {};

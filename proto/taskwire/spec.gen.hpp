@@ -83,10 +83,10 @@ struct start_ok {
     static constexpr bool from_server = false;
     using replies = wire::method_list<>;
 
-    table_view client_properties{};
-    text_view mechanism{};
-    text_view response{};
-    text_view locale{};
+    shared_table client_properties{};
+    shared_string mechanism{};
+    shared_string response{};
+    shared_string locale{};
 
     template <class Self, class Visitor>
     TASKWIRE_INLINE static constexpr void fields(Self& self, Visitor& visit)
@@ -129,7 +129,7 @@ struct secure_ok {
     static constexpr bool from_server = false;
     using replies = wire::method_list<>;
 
-    text_view response{};
+    shared_string response{};
 
     template <class Self, class Visitor>
     TASKWIRE_INLINE static constexpr void fields(Self& self, Visitor& visit)
@@ -197,7 +197,7 @@ struct open {
     static constexpr bool from_server = false;
     using replies = wire::method_list<open_ok>;
 
-    text_view virtual_host{};
+    shared_string virtual_host{};
 
     template <class Self, class Visitor>
     TASKWIRE_INLINE static constexpr void fields(Self& self, Visitor& visit)
@@ -238,7 +238,7 @@ struct close {
     using replies = wire::method_list<close_ok>;
 
     std::uint16_t reply_code{};
-    text_view reply_text{};
+    shared_string reply_text{};
     std::uint16_t class_id{};
     std::uint16_t method_id{};
 
@@ -318,8 +318,8 @@ struct update_secret {
     static constexpr bool from_server = false;
     using replies = wire::method_list<update_secret_ok>;
 
-    text_view new_secret{};
-    text_view reason{};
+    shared_string new_secret{};
+    shared_string reason{};
 
     template <class Self, class Visitor>
     TASKWIRE_INLINE static constexpr void fields(Self& self, Visitor& visit)
@@ -442,7 +442,7 @@ struct close {
     using replies = wire::method_list<close_ok>;
 
     std::uint16_t reply_code{};
-    text_view reply_text{};
+    shared_string reply_text{};
     std::uint16_t class_id{};
     std::uint16_t method_id{};
 
@@ -493,13 +493,13 @@ struct declare {
     static constexpr bool from_server = false;
     using replies = wire::method_list<declare_ok>;
 
-    text_view exchange{};
-    text_view type{};
+    shared_string exchange{};
+    shared_string type{};
     bool passive{};
     bool durable{true};
     bool auto_delete{};
     bool internal{};
-    table_view arguments{};
+    shared_table arguments{};
 
     template <class Self, class Visitor>
     TASKWIRE_INLINE static constexpr void fields(Self& self, Visitor& visit)
@@ -542,7 +542,7 @@ struct delete_ {
     static constexpr bool from_server = false;
     using replies = wire::method_list<delete_ok>;
 
-    text_view exchange{};
+    shared_string exchange{};
     bool if_unused{};
 
     template <class Self, class Visitor>
@@ -582,10 +582,10 @@ struct bind {
     static constexpr bool from_server = false;
     using replies = wire::method_list<bind_ok>;
 
-    text_view destination{};
-    text_view source{};
-    text_view routing_key{};
-    table_view arguments{};
+    shared_string destination{};
+    shared_string source{};
+    shared_string routing_key{};
+    shared_table arguments{};
 
     template <class Self, class Visitor>
     TASKWIRE_INLINE static constexpr void fields(Self& self, Visitor& visit)
@@ -627,10 +627,10 @@ struct unbind {
     static constexpr bool from_server = false;
     using replies = wire::method_list<unbind_ok>;
 
-    text_view destination{};
-    text_view source{};
-    text_view routing_key{};
-    table_view arguments{};
+    shared_string destination{};
+    shared_string source{};
+    shared_string routing_key{};
+    shared_table arguments{};
 
     template <class Self, class Visitor>
     TASKWIRE_INLINE static constexpr void fields(Self& self, Visitor& visit)
@@ -682,12 +682,12 @@ struct declare {
     static constexpr bool from_server = false;
     using replies = wire::method_list<declare_ok>;
 
-    text_view queue{};
+    shared_string queue{};
     bool passive{};
     bool durable{true};
     bool exclusive{};
     bool auto_delete{};
-    table_view arguments{};
+    shared_table arguments{};
 
     template <class Self, class Visitor>
     TASKWIRE_INLINE static constexpr void fields(Self& self, Visitor& visit)
@@ -736,10 +736,10 @@ struct bind {
     static constexpr bool from_server = false;
     using replies = wire::method_list<bind_ok>;
 
-    text_view queue{};
-    text_view exchange{};
-    text_view routing_key{};
-    table_view arguments{};
+    shared_string queue{};
+    shared_string exchange{};
+    shared_string routing_key{};
+    shared_table arguments{};
 
     template <class Self, class Visitor>
     TASKWIRE_INLINE static constexpr void fields(Self& self, Visitor& visit)
@@ -781,7 +781,7 @@ struct purge {
     static constexpr bool from_server = false;
     using replies = wire::method_list<purge_ok>;
 
-    text_view queue{};
+    shared_string queue{};
 
     template <class Self, class Visitor>
     TASKWIRE_INLINE static constexpr void fields(Self& self, Visitor& visit)
@@ -823,7 +823,7 @@ struct delete_ {
     static constexpr bool from_server = false;
     using replies = wire::method_list<delete_ok>;
 
-    text_view queue{};
+    shared_string queue{};
     bool if_unused{};
     bool if_empty{};
 
@@ -867,10 +867,10 @@ struct unbind {
     static constexpr bool from_server = false;
     using replies = wire::method_list<unbind_ok>;
 
-    text_view queue{};
-    text_view exchange{};
-    text_view routing_key{};
-    table_view arguments{};
+    shared_string queue{};
+    shared_string exchange{};
+    shared_string routing_key{};
+    shared_table arguments{};
 
     template <class Self, class Visitor>
     TASKWIRE_INLINE static constexpr void fields(Self& self, Visitor& visit)
@@ -916,19 +916,19 @@ struct recover_ok;
 struct properties {
     static constexpr std::uint16_t class_id = 60;
 
-    std::optional<text_view> content_type{};
-    std::optional<text_view> content_encoding{};
-    std::optional<table_view> headers{};
+    optional_property<shared_string> content_type{};
+    optional_property<shared_string> content_encoding{};
+    optional_property<shared_table> headers{};
     std::optional<delivery_mode_value> delivery_mode{};
     std::optional<std::uint8_t> priority{};
-    std::optional<text_view> correlation_id{};
-    std::optional<text_view> reply_to{};
-    std::optional<text_view> expiration{};
-    std::optional<text_view> message_id{};
-    std::optional<std::uint64_t> timestamp{};
-    std::optional<text_view> type{};
-    std::optional<text_view> user_id{};
-    std::optional<text_view> app_id{};
+    optional_property<shared_string> correlation_id{};
+    optional_property<shared_string> reply_to{};
+    optional_expiration<shared_string> expiration{};
+    optional_property<shared_string> message_id{};
+    optional_timestamp timestamp{};
+    optional_property<shared_string> type{};
+    optional_property<shared_string> user_id{};
+    optional_property<shared_string> app_id{};
 
     template <class Self, class Visitor>
     TASKWIRE_INLINE static constexpr void fields(Self& self, Visitor& visit)
@@ -1002,12 +1002,12 @@ struct consume {
     static constexpr bool from_server = false;
     using replies = wire::method_list<consume_ok>;
 
-    text_view queue{};
-    text_view consumer_tag{};
+    shared_string queue{};
+    shared_string consumer_tag{};
     bool no_local{};
     bool no_ack{};
     bool exclusive{};
-    table_view arguments{};
+    shared_table arguments{};
 
     template <class Self, class Visitor>
     TASKWIRE_INLINE static constexpr void fields(Self& self, Visitor& visit)
@@ -1052,7 +1052,7 @@ struct cancel {
     static constexpr bool from_server = true;
     using replies = wire::method_list<cancel_ok>;
 
-    text_view consumer_tag{};
+    shared_string consumer_tag{};
 
     template <class Self, class Visitor>
     TASKWIRE_INLINE static constexpr void fields(Self& self, Visitor& visit)
@@ -1073,7 +1073,7 @@ struct cancel_ok {
     static constexpr bool from_server = true;
     using replies = wire::method_list<>;
 
-    text_view consumer_tag{};
+    shared_string consumer_tag{};
 
     template <class Self, class Visitor>
     TASKWIRE_INLINE static constexpr void fields(Self& self, Visitor& visit)
@@ -1093,8 +1093,8 @@ struct publish {
     static constexpr bool from_server = false;
     using replies = wire::method_list<>;
 
-    text_view exchange{};
-    text_view routing_key{};
+    shared_string exchange{};
+    shared_string routing_key{};
     bool mandatory{true};
     bool immediate{};
 
@@ -1173,7 +1173,7 @@ struct get {
     static constexpr bool from_server = false;
     using replies = wire::method_list<get_ok, get_empty>;
 
-    text_view queue{};
+    shared_string queue{};
     bool no_ack{};
 
     template <class Self, class Visitor>

@@ -340,13 +340,21 @@ table& table::append(std::string_view name, const table_value& value) {
 }
 
 table& table::erase(std::string_view name) {
-    if (!find(name))
+    if (!contains(name))
         return *this;
     table kept;
     for (const auto& [key, value] : view())
         if (key != name)
             kept.append(key, value);
     return *this = std::move(kept);
+}
+
+std::optional<shared_field_value> table::find(std::string_view name) const&& {
+    return shared_table{*this}.find(name);
+}
+
+shared_table::shared_table(const table& fields) {
+    static_cast<table_view&>(*this) = of_validated(owner_.keep(fields.view().bytes()));
 }
 
 array::array(std::initializer_list<table_value> values) {

@@ -5,249 +5,18 @@
 #include <cstdint>
 #include <initializer_list>
 #include <iterator>
-#include <limits>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <system_error>
 #include <type_traits>
+#include <utility>
 
-#include <taskwire/enum_name.hpp>
-#include <taskwire/error.hpp>
 #include <taskwire/lifetime.hpp>
-#include <taskwire/types.hpp>
+#include <taskwire/shared_string.hpp>
+#include <taskwire/table_view.hpp>
 
 namespace taskwire {
-
-/// The letter before a field value.
-/// Source: AMQP 0-9-1 errata by RabbitMQ, section 3; its parser and generator.
-enum class field_kind : char {
-    boolean = 't',
-    int8 = 'b',
-    uint8 = 'B',
-    int16 = 's',
-    uint16 = 'u',
-    int32 = 'I',
-    uint32 = 'i',
-    int64 = 'l',
-    int64_alternative = 'L', ///< accepted, never sent
-    float32 = 'f',
-    float64 = 'd',
-    decimal = 'D',
-    long_string = 'S',
-    byte_array = 'x',
-    array = 'A',
-    table = 'F',
-    timestamp = 'T',
-    none = 'V',
-};
-/// The enumerator's name, for `to_string` and `operator<<`.
-std::string_view name_of(detail::name_tag, field_kind value);
-
-/// How deep tables and arrays may nest unless an option says otherwise.
-inline constexpr std::size_t table_depth_max_default = 32;
-
-/// A decimal: `unscaled` / 10^`scale`.
-struct decimal {
-    std::uint8_t scale = 0;
-    std::int32_t unscaled = 0;
-    friend constexpr bool operator==(decimal, decimal) = default;
-};
-
-/// Seconds since 1970-01-01 UTC; passed through as the sender wrote it.
-struct timestamp {
-    std::uint64_t seconds = 0;
-    friend constexpr bool operator==(timestamp, timestamp) = default;
-};
-
-class table;
-class table_view;
-class array_view;
-
-/// One value inside validated table bytes.
-///
-/// *Lifetimes*: a view into the bytes of its table.
-/// *Errors*: an accessor of the wrong kind returns nullopt.
-class TASKWIRE_VIEW field_value {
-  public:
-    field_value(field_kind kind, std::string_view payload) : kind_(kind), payload_(payload) {}
-
-    field_kind kind() const { return kind_; }
-    /// The value's bytes without its letter and, for sized kinds, without its length.
-    std::string_view payload() const { return payload_; }
-
-    std::optional<bool> as_bool() const;
-    /// Any of the integer kinds.
-    std::optional<std::int64_t> as_integer() const;
-    /// float or double.
-    std::optional<double> as_double() const;
-    /// Long string or byte array. Strings are bytes, not UTF-8.
-    std::optional<std::string_view> as_string() const;
-    std::optional<decimal> as_decimal() const;
-    std::optional<timestamp> as_timestamp() const;
-    std::optional<table_view> as_table() const;
-    std::optional<array_view> as_array() const;
-    /// The value as a `T`; nullopt if it is of another kind, or does not fit. `T` is `bool`, an
-    /// integer or floating-point type, a duration (from milliseconds), `std::string`,
-    /// `std::string_view`, `decimal`, `timestamp`, `table_view` or `array_view`.
-    template <class T>
-    std::optional<T> as() const;
-
-  private:
-    field_kind kind_;
-    std::string_view payload_;
-};
-
-/// A name and its value. Names are at most 255 bytes.
-struct field {
-    std::string_view name;
-    field_value value;
-};
-
-namespace detail {
-
-/// An iterator over the values of validated bytes; `Named` ones carry a name before each value.
-template <bool Named>
-class field_iterator {
-  public:
-    using value_type = std::conditional_t<Named, field, field_value>;
-    using difference_type = std::ptrdiff_t;
-    using iterator_category = std::input_iterator_tag;
-
-    field_iterator() = default;
-    explicit field_iterator(const char* at) : at_(at) {}
-
-    value_type operator*() const;
-    field_iterator& operator++();
-    field_iterator operator++(int) {
-        auto before = *this;
-        ++*this;
-        return before;
-    }
-    friend bool operator==(field_iterator, field_iterator) = default;
-
-  private:
-    const char* at_ = nullptr;
-};
-
-template <>
-field field_iterator<true>::operator*() const;
-template <>
-field_iterator<true>& field_iterator<true>::operator++();
-template <>
-field_value field_iterator<false>::operator*() const;
-template <>
-field_iterator<false>& field_iterator<false>::operator++();
-
-} // namespace detail
-
-/// A view of a field table in wire form.
-///
-/// *Lifetimes*: it does not own the bytes.
-/// *Errors*: only `parse` can fail; a table_view that exists has been validated.
-/// *Source*: AMQP 0-9-1, 4.2.5.5 and the errata.
-class TASKWIRE_VIEW table_view {
-  public:
-    using iterator = detail::field_iterator<true>;
-
-    table_view() = default;
-    /// Does not compile.
-    template <std::same_as<table> Table>
-    table_view& operator=(const Table&& /*temporary*/) {
-        static_assert(std::is_void_v<Table>,
-                      "this view would outlive the temporary table; keep the table in a variable, "
-                      "or use taskwire::message_properties, which owns its headers");
-        return *this;
-    }
-
-    /// Validates `bytes`, a table's fields without the table's length.
-    [[nodiscard]] static std::error_code parse(std::string_view bytes, std::size_t depth_max,
-                                               table_view& out);
-
-    /// Wraps bytes that `parse` or `table` has validated before.
-    static table_view of_validated(std::string_view bytes) {
-        table_view view;
-        view.bytes_ = bytes;
-        return view;
-    }
-
-    std::string_view bytes() const { return bytes_; }
-    bool empty() const { return bytes_.empty(); }
-    iterator begin() const { return iterator{bytes_.data()}; }
-    iterator end() const { return iterator{bytes_.data() + bytes_.size()}; }
-
-    /// The first field of that name: duplicates are kept, in order.
-    std::optional<field_value> find(std::string_view name) const;
-    /// The first field of that name as a `T`; nullopt if there is none, or `field_value::as` cannot
-    /// convert it. For example: `headers.get<int>("attempt").value_or(0)`.
-    template <class T>
-    std::optional<T> get(std::string_view name) const {
-        const auto value = find(name);
-        return value ? value->as<T>() : std::nullopt;
-    }
-
-    /// Equal bytes: the same fields, of the same kinds, in the same order.
-    friend bool operator==(table_view, table_view) = default;
-
-  private:
-    std::string_view bytes_;
-};
-
-/// A view of a field array in wire form. Only tables return one, so it is validated.
-class TASKWIRE_VIEW array_view {
-  public:
-    using iterator = detail::field_iterator<false>;
-
-    explicit array_view(std::string_view bytes) : bytes_(bytes) {}
-
-    std::string_view bytes() const { return bytes_; }
-    bool empty() const { return bytes_.empty(); }
-    iterator begin() const { return iterator{bytes_.data()}; }
-    iterator end() const { return iterator{bytes_.data() + bytes_.size()}; }
-
-  private:
-    std::string_view bytes_;
-};
-
-template <class T>
-std::optional<T> field_value::as() const {
-    if constexpr (std::same_as<T, bool>) {
-        return as_bool();
-    } else if constexpr (std::integral<T>) {
-        const auto number = as_integer();
-        const bool fits = number && (std::is_signed_v<T> || *number >= 0) &&
-                          static_cast<std::int64_t>(static_cast<T>(*number)) == *number;
-        return fits ? std::optional{static_cast<T>(*number)} : std::nullopt;
-    } else if constexpr (std::floating_point<T>) {
-        if (const auto number = as_integer()) // some clients send 2.0 as an integer
-            return static_cast<T>(*number);
-        const auto number = as_double();
-        constexpr double float_max = std::numeric_limits<float>::max();
-        const bool fits =
-            number && !(std::same_as<T, float> && (*number > float_max || *number < -float_max));
-        return fits ? std::optional{static_cast<T>(*number)} : std::nullopt;
-    } else if constexpr (requires { typename T::period; }) {
-        const auto count = as_integer();
-        const std::chrono::milliseconds time{count.value_or(0)};
-        const std::chrono::duration<double> seconds = time;
-        const bool fits = count && T::min() <= seconds && seconds < T::max();
-        return fits ? std::optional{std::chrono::duration_cast<T>(time)} : std::nullopt;
-    } else if constexpr (std::same_as<T, std::string_view> || std::same_as<T, std::string>) {
-        return std::optional<T>{as_string()};
-    } else if constexpr (std::same_as<T, decimal>) {
-        return as_decimal();
-    } else if constexpr (std::same_as<T, timestamp>) {
-        return as_timestamp();
-    } else if constexpr (std::same_as<T, table_view>) {
-        return as_table();
-    } else {
-        static_assert(std::same_as<T, array_view>,
-                      "a field can be read as bool, a number, a duration, std::string, "
-                      "std::string_view, decimal, timestamp, table_view or array_view");
-        return as_array();
-    }
-}
-
 namespace detail {
 
 template <class Rep, class Period>
@@ -256,8 +25,28 @@ std::int64_t to_milliseconds(std::chrono::duration<Rep, Period> time) {
     if (-0x1p63 < count && count < 0x1p63)
         return std::chrono::ceil<std::chrono::milliseconds>(time).count();
     throw std::system_error{std::make_error_code(std::errc::value_too_large),
-                            "a table cannot carry so long a duration"};
+                            "AMQP cannot carry so long a duration"};
 }
+
+/// Rounds down to a second.
+template <class Duration>
+timestamp to_timestamp(std::chrono::sys_time<Duration> time) {
+    const double count = std::chrono::duration<double>{time.time_since_epoch()}.count();
+    if (0 <= count && count < 0x1p63)
+        return {static_cast<std::uint64_t>(
+            std::chrono::floor<std::chrono::seconds>(time).time_since_epoch().count())};
+    throw std::system_error{std::make_error_code(std::errc::value_too_large),
+                            "a timestamp must be from 1970 on, and below 2^63 seconds"};
+}
+
+template <class Element>
+concept name_and_value = std::same_as<Element, field> || std::tuple_size<Element>::value == 2;
+
+/// A map, a vector of pairs, or some fields of another table.
+template <class Range>
+concept field_range = !std::convertible_to<Range, table_view> && requires(Range& fields) {
+    requires name_and_value<std::remove_cvref_t<decltype(*std::begin(fields))>>;
+};
 
 } // namespace detail
 
@@ -266,7 +55,8 @@ class array;
 /// A value to put into a table, already in wire form.
 ///
 /// *Errors*: throws std::system_error with errc::number_not_finite for NaN and infinity, which
-/// RabbitMQ refuses, and with std::errc::value_too_large for a number or milliseconds from 2^63 on.
+/// RabbitMQ refuses, and with std::errc::value_too_large for a number or milliseconds from 2^63 on,
+/// and for a time before 1970.
 class table_value {
   public:
     table_value(bool value);
@@ -294,6 +84,9 @@ class table_value {
         : table_value(detail::to_milliseconds(time)) {
         is_duration_ = true;
     }
+    /// As a timestamp, rounded down to a second.
+    template <class Duration>
+    table_value(std::chrono::sys_time<Duration> time) : table_value(detail::to_timestamp(time)) {}
     table_value(float value);
     table_value(double value);
     table_value(decimal value);
@@ -332,23 +125,45 @@ class table_value {
     bool is_duration_ = false;
 };
 
-/// A field table that owns its bytes.
+/// A `field_value` that keeps the bytes of its table alive, unless these are borrowed.
+class shared_field_value : public field_value {
+  public:
+    /// Borrows the value.
+    shared_field_value(const field_value& value, detail::shared_bytes owner = {})
+        : field_value(value), owner_(std::move(owner)) {}
+
+  private:
+    detail::shared_bytes owner_;
+};
+
+/// A field table that owns its bytes, and a range of `field`.
 ///
 /// Fields are appended and never reordered, so what a peer sent can be sent on unchanged.
 /// *Errors*: throws std::system_error with errc::string_too_long for a name above 255 bytes.
 class TASKWIRE_OWNER table {
   public:
     struct item {
-        std::string_view name;
+        /// As an aggregate, it would cause false warnings of GCC in a conditional expression.
+        item(shared_string field_name, table_value field_value)
+            : name(std::move(field_name)), value(std::move(field_value)) {}
+
+        shared_string name;
         table_value value;
     };
+    using iterator = table_view::iterator;
 
     table() = default;
     table(std::initializer_list<item> items);
     explicit table(table_view fields) : bytes_(fields.bytes()) {}
+    /// From a range of names and values, such as a `std::map`.
+    template <detail::field_range Range>
+    explicit table(Range&& fields) {
+        for (const auto& [name, value] : fields)
+            append(name, value);
+    }
     /// Copies the fields. It is a template so that `= {}` means the empty table.
-    template <std::same_as<table_view> View>
-    table& operator=(View fields) {
+    template <std::derived_from<table_view> View>
+    table& operator=(const View& fields) {
         bytes_ = fields.bytes();
         return *this;
     }
@@ -365,9 +180,16 @@ class TASKWIRE_OWNER table {
     bool empty() const { return bytes_.empty(); }
     table_view view() const TASKWIRE_LIFETIMEBOUND { return table_view::of_validated(bytes_); }
     operator table_view() const TASKWIRE_LIFETIMEBOUND { return view(); }
-    std::optional<field_value> find(std::string_view name) const TASKWIRE_LIFETIMEBOUND {
+    iterator begin() const TASKWIRE_LIFETIMEBOUND { return view().begin(); }
+    iterator end() const TASKWIRE_LIFETIMEBOUND { return view().end(); }
+    /// The first field of that name.
+    std::optional<field_value> find(std::string_view name) const& TASKWIRE_LIFETIMEBOUND {
         return view().find(name);
     }
+    /// Of a temporary table, the value keeps its bytes alive.
+    std::optional<shared_field_value> find(std::string_view name) const&&;
+    /// True if it has a field of that name.
+    bool contains(std::string_view name) const { return view().contains(name); }
     /// See `table_view::get`.
     template <class T>
     std::optional<T> get(std::string_view name) const {
@@ -378,6 +200,35 @@ class TASKWIRE_OWNER table {
 
   private:
     std::string bytes_;
+};
+
+/// A table in a method, in properties or in options. It borrows a `table_view`, and keeps a copy of
+/// a `table`. Read it like a `table_view`.
+///
+/// *Lifetimes*: its copies share the bytes, so a view of it is valid while any of them lives.
+class shared_table : public table_view {
+  public:
+    /// The type that it borrows.
+    using view_type = table_view;
+
+    /// An empty table.
+    constexpr shared_table() = default;
+    /// Borrows the fields.
+    constexpr shared_table(table_view fields) : table_view(fields) {}
+    /// Copies the fields.
+    shared_table(const table& fields);
+    /// From fields, as in `.arguments = {{"x-queue-type", "quorum"}}`.
+    shared_table(std::initializer_list<table::item> fields) : shared_table(table{fields}) {}
+
+    /// The first field of that name. It shares the bytes.
+    std::optional<shared_field_value> find(std::string_view name) const {
+        if (const auto value = table_view::find(name))
+            return shared_field_value{*value, owner_};
+        return std::nullopt;
+    }
+
+  private:
+    detail::shared_bytes owner_;
 };
 
 /// A field array that owns its bytes.

@@ -2,6 +2,7 @@
 
 #include <array>
 #include <cstdint>
+#include <new>
 #include <optional>
 #include <string_view>
 #include <tuple>
@@ -158,13 +159,13 @@ struct measurer {
     TASKWIRE_INLINE constexpr void reserved_table() { size += 4; }
 
     TASKWIRE_INLINE constexpr void shortstr_property(int, std::string_view name,
-                                                     const std::optional<text_view>& text,
+                                                     const std::optional<shared_string>& text,
                                                      const string_rule& rule) {
         if (text)
             shortstr(name, *text, rule);
     }
-    TASKWIRE_INLINE void table_property(int, std::string_view name,
-                                        const std::optional<table_view>& fields) {
+    template <class OptionalTable>
+    TASKWIRE_INLINE void table_property(int, std::string_view name, const OptionalTable& fields) {
         if (fields)
             table(name, *fields);
     }
@@ -182,7 +183,7 @@ struct measurer {
 
 /// Visitor that writes into a place which `measurer` has sized.
 struct encoder {
-    char* to;
+    char* to = nullptr;
     std::uint16_t flags = 0; ///< properties seen so far
 
     TASKWIRE_INLINE void octet(std::string_view, std::uint8_t v) { to = store(to, v); }
@@ -217,15 +218,16 @@ struct encoder {
     TASKWIRE_INLINE void reserved_table() { reserved_long(); }
 
     TASKWIRE_INLINE void shortstr_property(int flag, std::string_view name,
-                                           const std::optional<text_view>& text,
+                                           const std::optional<shared_string>& text,
                                            const string_rule& rule) {
         if (text) {
             mark(flag);
             shortstr(name, *text, rule);
         }
     }
+    template <class OptionalTable>
     TASKWIRE_INLINE void table_property(int flag, std::string_view name,
-                                        const std::optional<table_view>& fields) {
+                                        const OptionalTable& fields) {
         if (fields) {
             mark(flag);
             table(name, *fields);
@@ -302,14 +304,14 @@ struct decoder {
     TASKWIRE_INLINE void reserved_table() { in.longstr(); }
 
     TASKWIRE_INLINE void shortstr_property(int flag, std::string_view,
-                                           std::optional<text_view>& text, const string_rule&) {
+                                           std::optional<shared_string>& text, const string_rule&) {
         if (is_present(flag))
-            text = in.shortstr();
+            text.emplace(in.shortstr());
     }
     TASKWIRE_INLINE void table_property(int flag, std::string_view,
-                                        std::optional<table_view>& fields) {
+                                        std::optional<shared_table>& fields) {
         if (is_present(flag))
-            fields = in.table();
+            fields.emplace(in.table());
     }
     template <class Octet>
     TASKWIRE_INLINE void octet_property(int flag, std::string_view, std::optional<Octet>& value) {
@@ -338,9 +340,8 @@ struct decoder {
 
 /// Size of a method's arguments, or of a property list without its flags; or why they cannot be
 /// sent.
-template <class Fields>
-TASKWIRE_INLINE measurer measure(const Fields& value) {
-    measurer visit;
+template <class Fields, class Measurer = measurer>
+TASKWIRE_INLINE measurer measure(const Fields& value, Measurer visit = {}) {
     Fields::fields(value, visit);
     return visit;
 }
@@ -365,12 +366,19 @@ TASKWIRE_INLINE bool decode(reader& in, Method& value) {
 }
 
 /// Writes a property list, its flags first, and returns the place behind it.
-template <class Properties>
-TASKWIRE_INLINE char* encode_properties(char* to, const Properties& value) {
-    encoder visit{to + 2};
+template <class Properties, class Encoder = encoder>
+TASKWIRE_INLINE char* encode_properties(char* to, const Properties& value, Encoder visit = {}) {
+    visit.to = to + 2;
     Properties::fields(value, visit);
     store(to, visit.flags);
     return visit.to;
+}
+
+/// Prepares properties that were decoded before for the next list. They own nothing, so they need
+/// no destructor; an assignment would examine each member.
+template <class Properties>
+TASKWIRE_INLINE void clear_decoded(Properties& value) {
+    ::new (&value) Properties;
 }
 
 /// Reads a property list with its flags, through a decoder of `in`. What follows it is padding and

@@ -95,12 +95,12 @@ TEST_SUITE("emit") {
     static constexpr bool from_server = false;
     using replies = wire::method_list<declare_ok>;
 
-    text_view queue{};
+    shared_string queue{};
     bool passive{};
     bool durable{true};
     bool exclusive{};
     bool auto_delete{};
-    table_view arguments{};
+    shared_table arguments{};
 
     template <class Self, class Visitor>
     TASKWIRE_INLINE static constexpr void fields(Self& self, Visitor& visit)

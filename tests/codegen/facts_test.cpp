@@ -77,9 +77,9 @@ TEST_SUITE("facts") {
         static_assert(spec::basic::properties::class_id == 60);
     }
 
-    TEST_CASE("method structs are plain views") {
-        static_assert(std::is_trivially_destructible_v<spec::any_method>);
-        static_assert(std::is_trivially_destructible_v<spec::basic::properties>);
+    TEST_CASE("method structs are aggregates, and those of the server are plain views") {
+        static_assert(std::is_trivially_destructible_v<spec::basic::deliver>);
+        static_assert(std::is_aggregate_v<spec::basic::properties>);
         static_assert(std::is_aggregate_v<spec::queue::declare>);
         CHECK(spec::queue::declare{.queue = "jobs", .durable = true} ==
               spec::queue::declare{.queue = "jobs", .durable = true});

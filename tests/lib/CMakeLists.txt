@@ -52,10 +52,11 @@ foreach(suite IN ITEMS cancel channel client connect consumer login loss publish
     taskwire_add_test(lib.${suite} fast CERTIFICATES COMMAND client_test --test-suite=${suite})
 endforeach()
 
-add_executable(values_test consumer_ending_test.cpp retry_plan_test.cpp values_test.cpp)
+add_executable(values_test consumer_ending_test.cpp ownership_test.cpp retry_plan_test.cpp
+    standard_types_test.cpp values_test.cpp)
 target_link_libraries(values_test PRIVATE taskwire_test_main taskwire_client)
 target_compile_definitions(values_test PRIVATE PROJECT_VERSION="${PROJECT_VERSION}")
-taskwire_add_test(lib.values fast COMMAND values_test)
+taskwire_add_test(lib.values fast THREADED COMMAND values_test)
 
 if(TASKWIRE_LIBRARY_TESTS_ONLY)
     return()
@@ -72,8 +73,8 @@ list(TRANSFORM include_folders PREPEND -I)
 taskwire_add_test(lib.dangling-views extra COMMAND ${clang} -std=c++23 -fsyntax-only
     -Xclang -verify ${include_folders} ${CMAKE_CURRENT_SOURCE_DIR}/dangling_views.cpp)
 
-taskwire_add_test(lib.field-types extra COMMAND ${python}
-    ${PROJECT_SOURCE_DIR}/tests/proto/field_types_test.py ${CMAKE_CXX_COMPILER})
+taskwire_add_test(lib.compile-errors extra COMMAND ${python}
+    ${CMAKE_CURRENT_SOURCE_DIR}/compile_errors_test.py ${CMAKE_CXX_COMPILER})
 
 # Hostile servers. The test counts memory, so it replaces operator new.
 add_executable(hostile_test

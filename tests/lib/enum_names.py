@@ -45,7 +45,8 @@ def main(output, *folders):
     lines = ["#include <doctest/doctest.h>", "#include <sstream>", *sorted(set(includes)),
              "template <class Enum> void check(Enum value, const std::string& name) {",
              "    std::ostringstream stream;", "    stream << value;", "    CHECK(stream.str() == name);",
-             "    CHECK(std::string{to_string(value)} == name);", "}",
+             "    CHECK(std::string{to_string(value)} == name);",
+             '    CHECK(std::format("{}", value) == name);', "}",
              'TEST_CASE("each public enumerator is printed by its name") {', *checks, "}"]
     pathlib.Path(output).write_text("\n".join(lines) + "\n")
 

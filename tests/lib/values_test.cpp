@@ -8,10 +8,13 @@
 #include <taskwire/blocking.hpp>
 #include <taskwire/run_options.hpp>
 
+#include "deliveries.hpp"
+
 /// The values that a program builds and prints: bodies, properties, deliveries and outcomes.
 namespace {
 
 using taskwire::message_properties;
+using taskwire::test::delivery_with;
 using status = taskwire::publish_outcome::kind;
 
 template <class Value>
@@ -23,15 +26,6 @@ std::string printed(const Value& value) {
 
 std::string text_of(taskwire::body_view body) {
     return std::string{body};
-}
-
-taskwire::delivery delivery_with(const taskwire::spec::basic::properties& properties,
-                                 std::string_view body) {
-    std::string list(2 + taskwire::wire::measure(properties).size, '\0');
-    taskwire::wire::encode_properties(list.data(), properties);
-    return {{3, 9},
-            taskwire::spec::basic::deliver{"tag", 5, true, "in", "key"},
-            {properties, list, body}};
 }
 
 /// A program that had its own overloads before the library did.

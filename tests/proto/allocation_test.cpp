@@ -7,6 +7,7 @@
 
 #include <support/allocations.hpp>
 #include <support/frames.hpp>
+#include <taskwire/proto/address_sanitizer.hpp>
 #include <taskwire/proto/connection.hpp>
 
 #include "opened.hpp"
@@ -262,4 +263,21 @@ TEST_CASE("a large body's memory follows what came of it, not what was announced
         // While the buffer moves, the old memory counts, too.
         CHECK(grown.bytes() <= std::max(at_once_max, 3 * (came + 100'000)));
     }
+}
+
+TEST_CASE("named strings in a method and its properties allocate nothing once warm") {
+    if (proto::has_address_sanitizer())
+        return;
+    const std::string queue = "orders.europe.priority";
+    const std::string id(64, 'f');
+    const auto build = [&] {
+        const spec::basic::publish method{.routing_key = queue};
+        const spec::basic::properties properties{.correlation_id = id, .message_id = id};
+        return wire::measure(method).size + wire::measure(properties).size;
+    };
+    const auto size = build();
+    const auto count_before = allocated().count;
+    const auto size_again = build();
+    CHECK(allocated().count == count_before);
+    CHECK(size_again == size);
 }

@@ -146,7 +146,7 @@ void session::on_exchange_method(std::uint16_t number, method_id id, std::string
 
 void session::on_exchange_bind(std::uint16_t number, std::string_view arguments) {
     const auto method = decoded<x::bind>(arguments);
-    for (const auto name : {method.source, method.destination})
+    for (const auto& name : {method.source, method.destination})
         if (home_.find_exchange(name) == nullptr)
             return refuse_missing(number, "exchange", name, x::bind::id);
     home_.bind(exchange_binding(method));

@@ -16,11 +16,11 @@ struct lenient_decoder : wire::decoder {
     std::size_t depth_max;
     taskwire::table& readable;
 
-    void table_property(int flag, std::string_view, std::optional<table_view>& headers) {
+    void table_property(int flag, std::string_view, std::optional<shared_table>& headers) {
         if (!is_present(flag))
             return;
         readable = taskwire::table::readable_part(in.longstr(), depth_max);
-        headers = readable;
+        headers = readable.view();
     }
 };
 
@@ -63,7 +63,7 @@ reply_code assembly::add_header(std::string_view payload, const connection_optio
     if (header.body_size > limits.message_size_max)
         return reply_code::content_too_large;
     message_.property_list = header.property_list;
-    message_.properties = {};
+    wire::clear_decoded(message_.properties);
     message_.headers_fault = errc{};
     wire::reader in{message_.property_list, limits.table_depth_max};
     if (!wire::decode_properties(in, message_.properties)) {
@@ -135,7 +135,7 @@ void assembly::spill() {
 /// They were validated, so no limit is needed.
 void assembly::read_own_properties() {
     message_.property_list = properties_owned_;
-    message_.properties = {};
+    wire::clear_decoded(message_.properties);
     wire::reader in{message_.property_list, static_cast<std::size_t>(-1)};
     wire::decode_properties(in, message_.properties);
 }

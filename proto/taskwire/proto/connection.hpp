@@ -374,6 +374,7 @@ class connection {
     template <class Keep>
     publish_result publish_body(channel_id where, const message_head& head, std::string_view body,
                                 Keep&& keep);
+    [[nodiscard]] errc write_stamped(channel& target, message_head head, std::string_view body);
     [[nodiscard]] errc write_message(channel& target, const message_head& head,
                                      std::string_view body);
     void copy_body(std::uint16_t channel, std::string_view rest);

@@ -178,6 +178,14 @@ void connection::release_settlements(channel& where) {
 }
 
 /// A mandatory message gets a header that names it, should it be returned.
+errc connection::write_stamped(channel& target, message_head head, std::string_view body) {
+    if (head.is_encoded())
+        return write_stamped(target, {head.method(), head.properties()}, body);
+    const auto headers = correlation_.stamp(head.headers(), target.unconfirmed.next());
+    head.override_headers(headers);
+    return write_message(target, head, body);
+}
+
 /// `keep` returns a large body in memory that lives until it is written.
 template <class Keep>
 TASKWIRE_INLINE publish_result connection::publish_body(channel_id where, const message_head& head,
@@ -189,15 +197,8 @@ TASKWIRE_INLINE publish_result connection::publish_body(channel_id where, const 
     if (!target->flow_active)
         return {errc::flow_stopped};
     const bool is_confirmed = target->mode == channel_mode::confirm;
-    errc fault{};
-    if (is_confirmed && head.is_mandatory()) {
-        const auto method = head.method();
-        auto properties = head.properties();
-        correlation_.stamp(properties, target->unconfirmed.next());
-        fault = write_message(*target, {method, properties}, body);
-    } else {
-        fault = write_message(*target, head, body);
-    }
+    const auto fault = is_confirmed && head.is_mandatory() ? write_stamped(*target, head, body)
+                                                           : write_message(*target, head, body);
     if (fault != errc{})
         return {fault};
     if (output_queue::is_large(body.size()))

@@ -15,8 +15,8 @@ inline constexpr std::string_view return_correlation_header = "taskwire-sequence
 /// The writer and reader of that header.
 class correlation {
   public:
-    /// Puts the number in front of the headers, which live here until the next call.
-    void stamp(spec::basic::properties& properties, std::uint64_t sequence);
+    /// Returns the headers with the number in front. They live here until the next call.
+    table_view stamp(table_view given, std::uint64_t sequence);
     /// 0 when there is none.
     static std::uint64_t sequence_of(const spec::basic::properties& properties);
 

@@ -1,7 +1,5 @@
 #include <taskwire/proto/whole_delivery.hpp>
 
-#include <new>
-
 namespace taskwire::proto {
 namespace {
 
@@ -54,7 +52,7 @@ std::size_t read_whole_delivery(std::string_view bytes, const frame_limits& limi
         return 0;
     wire::reader in{arguments.substr(4), options.table_depth_max};
     message.property_list = header.property_list;
-    ::new (&message.properties) spec::basic::properties; // an assignment would copy 250 bytes
+    wire::clear_decoded(message.properties);
     wire::reader list{message.property_list, options.table_depth_max};
     return wire::decode(in, method) && wire::decode_properties(list, message.properties)
                ? bytes.size() - frames.left()

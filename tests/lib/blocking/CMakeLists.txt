@@ -5,12 +5,14 @@ endif()
 
 add_executable(blocking_test broker_test.cpp closing_test.cpp credentials_test.cpp
     large_bodies_test.cpp process_test.cpp replies_test.cpp run_test.cpp scripted_test.cpp
-    stderr_test.cpp work_queue_scripted_test.cpp work_queue_test.cpp writes_test.cpp)
+    stderr_test.cpp wait_limits_test.cpp work_queue_scripted_test.cpp work_queue_test.cpp
+    writes_test.cpp)
 target_link_libraries(blocking_test PRIVATE taskwire::testing taskwire_test_main
     taskwire_scripted_server)
 taskwire_add_test(blocking.scripted fast CERTIFICATES THREADED
     COMMAND blocking_test --test-suite=scripted)
 taskwire_add_test(blocking.run fast THREADED COMMAND blocking_test --test-suite=run)
+taskwire_add_test(blocking.limits fast THREADED COMMAND blocking_test --test-suite=limits)
 if(NOT WIN32)
     taskwire_add_test(blocking.process fast CERTIFICATES THREADED
         COMMAND blocking_test --test-suite=process)

@@ -111,7 +111,7 @@ TEST_CASE_FIXTURE(with_queue, "a consumer pauses, resumes, settles many and is c
     consumer.nack(consumer.next().value(), true);
     consumer.ack_up_to(consumer.next().value());
     consumer.cancel();
-    CHECK(thrown_by([&] { return consumer.next(); }).code() == errc::cancelled);
+    CHECK_FALSE(consumer.next());
     consumer.close();
     CHECK(get().empty);
 }

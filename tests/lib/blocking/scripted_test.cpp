@@ -271,7 +271,7 @@ TEST_CASE("closing ends the calls of other threads") {
     const auto consumer = with.open_consumer();
     auto waiting = aside([&] { return consumer.next(); });
     with.near->close();
-    CHECK(thrown_by([&] { return waiting.get(); }).code() == errc::connection_closed);
+    CHECK_FALSE(waiting.get());
 }
 
 TEST_CASE("a callback may stop its client; another call throws, and the program learns it") {

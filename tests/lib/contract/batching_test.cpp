@@ -13,7 +13,7 @@ template <class Exception = std::runtime_error>
 batch_handler refusing_bad_rows(journal& calls) {
     return [record = recording(calls)](std::span<const delivery> batch) {
         record(batch);
-        if (std::ranges::count(batch, "bad", &delivery::body) != 0)
+        if (std::ranges::any_of(batch, [](const delivery& each) { return each.body() == "bad"; }))
             throw Exception{"a row violates a constraint"};
     };
 }

@@ -83,12 +83,12 @@ struct random_filler {
     void reserved_longstr() {}
     void reserved_table() {}
 
-    void shortstr_property(int flag, std::string_view name, std::optional<text_view>& v,
+    void shortstr_property(int flag, std::string_view name, std::optional<shared_string>& v,
                            const wire::string_rule& rule) {
         if (is_present(flag))
             shortstr(name, v.emplace(), rule);
     }
-    void table_property(int flag, std::string_view name, std::optional<table_view>& v) {
+    void table_property(int flag, std::string_view name, std::optional<shared_table>& v) {
         if (is_present(flag))
             table(name, v.emplace());
     }

@@ -75,13 +75,13 @@ asio::awaitable<void> task_remover::on_moved(const std::vector<browse::read_task
 }
 
 bool task_remover::wants_reply(const delivery& task) const {
-    const std::string_view address = task.properties().reply_to.value_or("");
+    const auto address = task.properties().reply_to.value_or("");
     return !address.empty() && (plan_.do_workers_reply || is_reply_queue(address));
 }
 
 asio::awaitable<void> task_remover::send_reply(const delivery& task) {
     const spec::basic::properties request = task.properties();
-    const std::string_view address = request.reply_to.value_or("");
+    const auto address = request.reply_to.value_or("");
     co_await pass_.copies().ready();
     const std::string id = task_id_of(task);
     const table headers =

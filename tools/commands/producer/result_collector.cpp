@@ -28,7 +28,7 @@ constexpr std::size_t named_task_count_max = 20;
 
 /// The task number in the reply's correlation_id; 0 if that is not a number.
 std::uint64_t number_of(const delivery& reply) {
-    const std::string_view text = reply.properties().correlation_id.value_or("");
+    const auto text = reply.properties().correlation_id.value_or("");
     std::uint64_t number = 0;
     const auto [stop, fault] = std::from_chars(text.begin(), text.end(), number);
     return fault == std::errc{} && stop == text.end() ? number : 0;

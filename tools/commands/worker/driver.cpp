@@ -290,7 +290,7 @@ void driver::on_delivery(const scheduling::origin& origin, delivery_source sourc
         scheduler_.options().batch_size > 1 &&
         std::visit([&](const auto& each) { return each.fits_batch(*message); }, runner_);
     facts.wants_reply = wants_reply(options_, *message);
-    const std::string_view reply_to = message->properties().reply_to.value_or("");
+    const auto reply_to = message->properties().reply_to.value_or("");
     if (facts.wants_reply)
         facts.reply_address = std::hash<std::string_view>{}(reply_to);
     if (!options_.replies && is_reply_queue(reply_to)) {

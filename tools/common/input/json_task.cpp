@@ -25,7 +25,7 @@ enum class field_use { body, text, headers, priority, timestamp, expiration, sta
 struct known_field {
     std::string_view name;
     field_use use = field_use::none;
-    std::optional<text_view> spec::basic::properties::* property = nullptr;
+    optional_property<shared_string> spec::basic::properties::* property = nullptr;
 };
 
 constexpr known_field known_fields[] = {

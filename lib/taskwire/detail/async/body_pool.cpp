@@ -7,26 +7,10 @@
 
 #include <vector>
 
-#if defined(__ELF__)
-extern "C" [[gnu::weak, gnu::visibility("default")]] int
-__asan_address_is_poisoned(const volatile void*); // NOLINT(bugprone-reserved-identifier)
-#endif
+#include <taskwire/proto/address_sanitizer.hpp>
 
 namespace taskwire::detail {
 namespace {
-
-/// A weak symbol also finds the sanitizer of a program whose library was built without it.
-bool has_address_sanitizer() {
-#if defined(__ELF__)
-    return &__asan_address_is_poisoned != nullptr;
-#elif defined(__SANITIZE_ADDRESS__)
-    return true;
-#elif defined(__has_feature)
-    return __has_feature(address_sanitizer);
-#else
-    return false;
-#endif
-}
 
 /// glibc keeps a freed block resident if anything above it in the heap is still in use.
 void return_to_kernel([[maybe_unused]] std::vector<proto::byte_buffer> blocks) {
@@ -51,7 +35,8 @@ void pooled_body::recycler::operator()(pooled_body* body) const noexcept {
 
 /// AddressSanitizer finds a view that outlives its delivery only if the memory is freed.
 body_pool::body_pool(std::size_t spare_bytes_max)
-    : blocks_(std::make_shared<proto::block_pool>(has_address_sanitizer() ? 0 : spare_bytes_max)) {}
+    : blocks_(std::make_shared<proto::block_pool>(
+          proto::has_address_sanitizer() ? 0 : spare_bytes_max)) {}
 
 pooled_body::pointer body_pool::adopt(proto::byte_buffer block) const {
     return pooled_body::pointer{new pooled_body{std::move(block), blocks_}};

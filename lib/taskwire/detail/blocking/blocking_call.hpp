@@ -2,6 +2,8 @@
 
 #include <algorithm>
 #include <memory>
+#include <optional>
+#include <stop_token>
 #include <string>
 
 #include <taskwire/blocking.hpp>
@@ -31,7 +33,7 @@ inline void wait_past_flush(const shared_loop::wait& waiting, const records& cli
         waiting.until(deadline, /*is_stoppable=*/false);
         deadline =
             proto::saturating_add(client.flush_count != 0 ? now() : client.flushed_at, timeout);
-        if (is_done || deadline <= now())
+        if (is_done || deadline <= now() || waiting.has_stopped_token())
             return;
     }
 }
@@ -41,10 +43,16 @@ class blocking_call {
   public:
     /// A call that does not wait.
     explicit blocking_call(std::shared_ptr<const blocking_state> of)
-        : blocking_call(std::move(of), {}, false) {}
-    /// A call that may wait. It begins with a cancellation point.
-    blocking_call(std::shared_ptr<const blocking_state> of, blocking::timeout within)
-        : blocking_call(std::move(of), within, true) {}
+        : blocking_call(std::move(of), {}, {}, false) {}
+    /// A call that may wait. It begins with a cancellation point. If the limit has no time, it
+    /// takes `fallback`, or else the client's timeout.
+    blocking_call(std::shared_ptr<const blocking_state> of, const wait_limit& limit,
+                  std::optional<std::chrono::milliseconds> fallback = {})
+        : blocking_call(std::move(of), limit.token(),
+                        limit.time_left().or_else([&] { return fallback; }), true) {}
+
+    /// True if the call's own token has stopped.
+    bool is_stopped() const { return scope_.token.stop_requested(); }
 
     /// See `shared_loop::visit::linger`.
     void linger() { visit_.linger(); }
@@ -53,9 +61,12 @@ class blocking_call {
 
     /// Calls `start(operation, done)` and waits for `done`, whose arguments go to `take`. False if
     /// the wait ended first: the operation is then cancelled, and `take` gets what that causes.
+    /// With a token that has already stopped, it is not started.
     template <class Core, class Start, class Take>
     bool await(Core& core, const Start& start, Take take, bool is_stoppable = false) {
-        const shared_loop::wait waiting{loop_};
+        if (is_stopped())
+            return false;
+        const shared_loop::wait waiting{loop_, &scope_.token};
         const auto& ticket = waiting.get_ticket();
         bool is_done = false;
         start(ticket.operation, [ticket, &take, &is_done](auto&&... results) {
@@ -78,7 +89,7 @@ class blocking_call {
     }
 
     /// Like `await` for an operation that completes with (failure, results…), but throws a failure,
-    /// and the end of the time, in which it names what was `awaited`.
+    /// and a timeout or a stop, in which it names what was `awaited`.
     template <class Core, class Start, class Take>
     void demand(std::string_view awaited, Core& core, const Start& start, Take take) {
         failure fault;
@@ -88,7 +99,7 @@ class blocking_call {
                 take(std::forward<decltype(results)>(results)...);
         });
         if (!in_time)
-            throw error{failure_with(errc::request_timed_out, waited_for(awaited))};
+            throw error{interruption(awaited)};
         if (fault)
             throw error{fault};
     }
@@ -98,24 +109,37 @@ class blocking_call {
     }
 
     std::chrono::milliseconds timeout() const { return longest_; }
-    std::string waited_for(std::string_view awaited) const {
-        return "waited " + std::to_string(longest_.count()) + " ms for " + std::string{awaited};
+    /// Why `await` has returned false.
+    failure interruption(std::string_view awaited) const {
+        if (is_stopped())
+            return failure_with(make_error_code(std::errc::operation_canceled),
+                                "stopped waiting for " + std::string{awaited});
+        return failure_with(errc::request_timed_out, "waited " + std::to_string(longest_.count()) +
+                                                         " ms for " + std::string{awaited});
     }
 
   private:
     /// How often a wait that may be endless looks for `pthread_cancel`.
     static constexpr std::chrono::milliseconds cancellation_interval{500};
 
+    struct stop_handler {
+        void operator()() const { context.on_token_stopped(); }
+        blocking_context& context;
+    };
+
     /// The part of a call that outlasts the lock.
     struct scope {
-        scope(std::shared_ptr<const blocking_state> of, bool may_wait)
-            : state(std::move(of)), context(*require_state(state).context) {
+        scope(std::shared_ptr<const blocking_state> of, const std::stop_token& stop_token,
+              bool may_wait)
+            : state(std::move(of)), context(*require_state(state).context), token(stop_token) {
             if (context.loop.is_entered() || context.callbacks.is_current()) [[unlikely]]
                 throw error{failure_with(make_error_code(std::errc::resource_deadlock_would_occur),
                                          "a callback has called its own blocking client; leave "
                                          "that to another thread")};
             if (may_wait)
                 cancellation.cancellation_point();
+            if (token.stop_possible())
+                on_stop.emplace(token, stop_handler{context});
         }
         ~scope() { context.callbacks.catch_up(); }
 
@@ -123,13 +147,17 @@ class blocking_call {
         /// An owner, since `std::exit` in another thread destroys a global handle during the call.
         std::shared_ptr<const blocking_state> state;
         blocking_context& context;
+        std::stop_token token;
+        /// Its destructor waits for a running callback, which takes the lock.
+        std::optional<std::stop_callback<stop_handler>> on_stop;
     };
 
-    blocking_call(std::shared_ptr<const blocking_state> of, blocking::timeout within, bool may_wait)
-        : scope_(std::move(of), may_wait),
+    blocking_call(std::shared_ptr<const blocking_state> of, const std::stop_token& token,
+                  std::optional<std::chrono::milliseconds> time, bool may_wait)
+        : scope_(std::move(of), token, may_wait),
           loop_(scope_.context.loop),
           visit_(loop_),
-          longest_(within.value_or(scope_.context.call_timeout)) {
+          longest_(time.value_or(scope_.context.call_timeout)) {
         loop_.pass_exception_on();
         scope_.context.on_call();
     }
@@ -140,7 +168,7 @@ class blocking_call {
         while (true) {
             const auto until = std::min(deadline, coarse_now() + cancellation_interval);
             waiting.until(until, true);
-            if (is_done || until == deadline || loop_.is_stopped())
+            if (is_done || until == deadline || loop_.is_stopped() || is_stopped())
                 return;
             try {
                 scope_.cancellation.cancellation_point();

@@ -91,6 +91,16 @@ bool blocking_context::stop_requested() const {
     return loop.is_stopped() || (callbacks.is_current() && is_stop_pending_);
 }
 
+void blocking_context::on_token_stopped() {
+    if (origin.is_inherited())
+        return;
+    if (loop.is_inside())
+        return loop.end_stopped_waits();
+    const cancellation_deferred uninterrupted;
+    const shared_loop::visit locked{loop};
+    loop.end_stopped_waits();
+}
+
 void blocking_context::after_callback(const std::exception_ptr& thrown) {
     if ((!thrown && !is_stop_pending_) || loop.is_entered())
         return;
@@ -101,12 +111,13 @@ void blocking_context::after_callback(const std::exception_ptr& thrown) {
         loop.stop();
 }
 
-void blocking_context::fetch_credentials(credentials_provider provider, proto::credentials defaults,
+void blocking_context::fetch_credentials(credentials_provider provider,
+                                         const proto::credentials& defaults,
                                          credentials_callback done) {
     if (is_shutting_down_)
         return;
     on_credentials_.extend() = std::move(done);
-    callbacks.post([this, provider = std::move(provider), fetched = std::move(defaults)]() mutable {
+    callbacks.post([this, provider = std::move(provider), fetched = defaults]() mutable {
         if (!is_shutting_down_)
             call_provider(provider, fetched,
                           std::bind_front(&blocking_context::complete_credentials, this));

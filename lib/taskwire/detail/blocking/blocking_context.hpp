@@ -43,6 +43,8 @@ class blocking_context : public std::enable_shared_from_this<blocking_context> {
     /// that stop therefore see everything that the callback has done.
     void request_stop();
     bool stop_requested() const;
+    /// The callback of a call's stop token, on any thread.
+    void on_token_stopped();
 
     shared_loop loop;
     callback_thread callbacks;
@@ -57,7 +59,7 @@ class blocking_context : public std::enable_shared_from_this<blocking_context> {
 
     /// Calls the provider on the callback thread, and then `done` under the loop's lock. The caller
     /// must hold that lock.
-    void fetch_credentials(credentials_provider provider, proto::credentials defaults,
+    void fetch_credentials(credentials_provider provider, const proto::credentials& defaults,
                            credentials_callback done);
     void run_dial(callback<> job);
     strand make_dial_strand();

@@ -52,7 +52,7 @@ struct blocking_member : blocking_state {
 /// Calls an operation of a handle's core that has no result.
 template <class State, class Operation, class... Arguments>
 void await_operation(const std::shared_ptr<State>& state, std::string_view awaited,
-                     blocking::timeout within, Operation operation, Arguments... arguments) {
+                     const wait_limit& within, Operation operation, Arguments... arguments) {
     blocking_call call{state, within};
     auto& core = state->core();
     call.demand(awaited, core, std::bind_front(operation, &core, arguments...));
@@ -62,12 +62,14 @@ void await_operation(const std::shared_ptr<State>& state, std::string_view await
 /// consumer or a client leaves half of the time for the broker's answer.
 template <class State>
 void await_close(const std::shared_ptr<State>& state, std::string_view awaited,
-                 blocking::timeout within) {
+                 const wait_limit& within) {
     blocking_call call{state, within};
     auto& core = state->core();
-    if (!within)
+    if (!within.time_left())
         call.outlast_flush(core.queue().records());
     call.demand(awaited, core, [&](operation_id operation, auto done) {
+        if constexpr (requires { state->is_closed; })
+            state->is_closed = true;
         core.close(operation, std::move(done));
         if constexpr (requires { core.limit_commit_wait(never); })
             core.limit_commit_wait(deadline_after(call.timeout() / 2));

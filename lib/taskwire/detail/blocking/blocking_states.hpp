@@ -1,7 +1,5 @@
 #pragma once
 
-#include <atomic>
-
 #include <taskwire/detail/blocking/blocking_member.hpp>
 #include <taskwire/detail/handlers/handler_driver.hpp>
 #include <taskwire/detail/rpc/rpc_core.hpp>
@@ -40,12 +38,17 @@ struct consumer::state : detail::blocking_member<detail::consumer_core> {
         return core().options().no_ack && (is_cancelled || core().has_ended());
     }
 
+    /// True if the consumer's end is one that the program has asked for.
+    bool was_ended_by_program() const {
+        return is_closed || detail::is_orderly(core().ended(), *core().channel());
+    }
+
     publish_outcome publish_reply(std::string_view address,
                                   const spec::basic::properties& properties, body_view body,
-                                  timeout within);
+                                  const timeout& within);
 
     bool is_cancelled = false;
-    std::atomic<bool> is_closed = false;              ///< `close` was called
+    bool is_closed = false;                           ///< `close` was called
     std::shared_ptr<detail::handler_driver> handlers; ///< since the first `run`
     blocking::client owner;
     std::vector<publisher> idle_publishers; ///< for replies; guarded by the loop's lock

@@ -261,6 +261,12 @@ void shared_loop::stop() {
             end_wait(each);
 }
 
+void shared_loop::end_stopped_waits() {
+    for (auto& each : waiters_)
+        if (each.operation != 0 && each.has_stopped_token())
+            end_wait(each);
+}
+
 /// Keeps a timer that will fire too early, so most waits make no system call for their deadline.
 void shared_loop::watch(time_point deadline) {
     if (armed_for_ <= deadline)
@@ -318,13 +324,15 @@ bool shared_loop::ticket::redeem() const {
     return true;
 }
 
-shared_loop::wait::wait(shared_loop& in) : ticket_{&in, in.vacant_, next_operation()} {
+shared_loop::wait::wait(shared_loop& in, const std::stop_token* token)
+    : ticket_{&in, in.vacant_, next_operation()} {
     if (ticket_.who == nullptr) {
         in.to_ring_.reserve(in.waiters_.size() + 2); // with this one and the deputy
         ticket_.who = &in.waiters_.emplace_back();
     }
     in.vacant_ = ticket_.who->next_vacant;
     ticket_.who->operation = ticket_.operation;
+    ticket_.who->token = token;
     ticket_.who->is_over = false;
 }
 
@@ -340,7 +348,7 @@ void shared_loop::wait::until(time_point deadline, bool is_stoppable) const {
     self.is_stoppable = is_stoppable;
     loop.watch(deadline);
     loop.is_urgent_ = true;
-    while (!self.is_over) {
+    while (!self.is_over && !self.has_stopped_token()) {
         if (loop.is_urgent_ && loop.waking_ == 0) {
             loop.run_due();
         } else if (loop.leader_ == nullptr) {

@@ -5,6 +5,7 @@
 #include <deque>
 #include <exception>
 #include <mutex>
+#include <stop_token>
 #include <thread>
 #include <vector>
 
@@ -99,14 +100,17 @@ class shared_loop {
     /// A thread's wait for one operation, within a visit.
     class wait {
       public:
-        explicit wait(shared_loop& in);
+        /// The token's callback must call `end_stopped_waits`.
+        explicit wait(shared_loop& in, const std::stop_token* token = nullptr);
         wait(const wait&) = delete;
         wait& operator=(const wait&) = delete;
         ~wait();
 
         const ticket& get_ticket() const { return ticket_; }
-        /// Returns when the ticket is redeemed, at the deadline or, if stoppable, after `stop`.
+        /// Returns when the ticket is redeemed, at the deadline, when the token stops or, if
+        /// stoppable, after `stop`.
         void until(time_point deadline, bool is_stoppable) const;
+        bool has_stopped_token() const { return ticket_.who->has_stopped_token(); }
         /// Lets `until` wait again after its deadline.
         void renew() const { ticket_.who->is_over = false; }
 
@@ -116,6 +120,8 @@ class shared_loop {
 
     /// Ends the stoppable waits. Needs the lock.
     void stop();
+    /// Ends the waits whose token has stopped. Needs the lock.
+    void end_stopped_waits();
     /// The first `stop` queues this handler. Needs the lock.
     void on_stop(callback<> handler) { on_stop_ = std::move(handler); }
     bool is_stopped() const { return is_stopped_; }
@@ -136,9 +142,12 @@ class shared_loop {
         using io_context::shutdown;
     };
     struct waiter {
+        bool has_stopped_token() const { return token != nullptr && token->stop_requested(); }
+
         std::condition_variable bell;
         operation_id operation = 0; ///< 0: it is vacant
         time_point deadline = never;
+        const std::stop_token* token = nullptr;
         bool is_stoppable = false;
         bool is_over = false;
         bool is_asleep = false;

@@ -84,9 +84,8 @@ outgoing task_request::build(task_format::message_builder& builder, std::string_
                                           .routing_key = {},
                                           .start = start,
                                           .has_any = true};
-    const std::string expiration = ttl ? std::to_string(ttl->count()) : "";
     if (ttl)
-        overrides.properties.expiration = expiration;
+        overrides.properties.expiration = *ttl;
     if (!type.empty())
         overrides.properties.type = type;
     if (!content_type.empty())

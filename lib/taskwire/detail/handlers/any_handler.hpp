@@ -63,8 +63,6 @@ class any_handler {
     template <class Argument, class Handler>
     void bind(Handler handler, const strand& home) {
         using value = value_of<Handler, Argument>;
-        static_assert(std::is_void_v<value> || std::constructible_from<response, value>,
-                      "a handler returns nothing, a std::string or a taskwire::response");
         replies_ = !std::is_void_v<value>;
         if constexpr (std::same_as<value, result_of<Handler, Argument>>)
             invoke_ = &invoke<Handler, Argument>;
@@ -98,7 +96,7 @@ class any_handler {
                 co_await handler(argument_for<Argument>(batch));
             } else {
                 auto result = co_await handler(argument_for<Argument>(batch));
-                answer = response{std::move(result)};
+                answer = to_response(std::move(result));
             }
         } catch (...) {
             observation.end(std::current_exception());
@@ -113,7 +111,7 @@ class any_handler {
         if constexpr (std::is_void_v<result_of<Handler, Argument>>)
             handler(argument_for<Argument>(batch));
         else
-            answer = response{handler(argument_for<Argument>(batch))};
+            answer = to_response(handler(argument_for<Argument>(batch)));
     }
 
     std::shared_ptr<void> target_;

@@ -32,6 +32,8 @@ void handler_machine::set_handlers(const handler_demand& demand) {
     schedule_.set_demand(demand.delivery_count());
     if (demand.handler_count != 0)
         return;
+    // What waits for a retry in place stays first in the consumer, for a later handler or the
+    // close.
     end_pauses(never);
     for (auto& call : std::exchange(repeats_, {}))
         port_.put_back(std::move(call.batch), /*were_seen=*/true);

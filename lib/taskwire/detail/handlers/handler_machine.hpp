@@ -68,6 +68,8 @@ class handler_machine {
     void on_interrupted();
     /// The copy of a message that was given up is refused, so the message starts anew.
     void on_copy_refused(const delivery& message);
+    /// One handler is about to leave, so the next batch does not wait to fill up.
+    void hurry_batch() { is_batch_overdue_ = true; }
     /// The handlers stop, although the consumer goes on. Each gets one last batch, or with
     /// `finishes_ready` they get all that has arrived.
     void stop(bool finishes_ready = false);

@@ -86,7 +86,7 @@ void handler_machine::retry_in_place(handler_call call, std::uint64_t earlier_co
 /// A delivery goes back instead of being retried if the handlers stop, or if its acknowledgement
 /// would soon be late.
 void handler_machine::end_pauses(time_point due_by) {
-    const bool is_stopping = is_stopped_ || demand_.handler_count == 0 || port_.status().is_ending;
+    const bool is_stopping = is_stopped_ || port_.status().is_ending;
     const auto ended = std::ranges::stable_partition(
         pauses_, [&](const pause& each) { return each.end > due_by; });
     std::vector<pause> ended_pauses{std::move_iterator{ended.begin()},

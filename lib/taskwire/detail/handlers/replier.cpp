@@ -20,8 +20,8 @@ failure publish_reply(channel_core& channel, const delivery& request, response a
                                       .mandatory = false};
     auto properties = properties_of(answer);
     properties.correlation_id = request_properties.correlation_id;
-    const auto fault = channel.publish({method, published_properties{method, properties}.get()},
-                                       offered_body{std::move(answer.body)});
+    const auto fault = channel.publish(published_head(method, properties),
+                                       offered_body{static_cast<std::string&&>(answer.body)});
     const bool comes_again = channel.reason() || fault.code == errc::channel_closed;
     return comes_again ? failure{} : fault;
 }
@@ -33,7 +33,7 @@ spec::basic::properties properties_of(const response& answer) {
     if (!answer.content_type.empty())
         properties.content_type = answer.content_type;
     if (!answer.headers.empty())
-        properties.headers = answer.headers;
+        properties.headers = answer.headers.view();
     return properties;
 }
 

@@ -89,10 +89,14 @@ void dispatch_queue::wake() {
         on_wake_();
 }
 
-bool dispatch_queue::wait(time_point deadline) {
+bool dispatch_queue::wait(time_point deadline, const std::stop_token& token) {
     constexpr std::chrono::hours step_max{1}; // some libraries overflow with a distant deadline
+    const std::stop_callback on_stop{token, [this] {
+                                         const std::lock_guard locked{mutex_};
+                                         woken_.notify_all();
+                                     }};
     std::unique_lock locked{mutex_};
-    while (!is_closed_ && now() < deadline) {
+    while (!is_closed_ && now() < deadline && !token.stop_requested()) {
         if (!jobs_.empty())
             return true;
         woken_.wait_until(locked, std::min(deadline, now() + step_max));

@@ -9,6 +9,7 @@
 #include <list>
 #include <memory>
 #include <mutex>
+#include <stop_token>
 
 #include <taskwire/detail/async/callback.hpp>
 #include <taskwire/types.hpp>
@@ -69,8 +70,8 @@ class dispatch_queue {
     /// Wakes the loop if jobs are due, once until the next `run`.
     void wake();
     /// For a loop that watches no descriptor: waits until jobs are due. False if the deadline has
-    /// passed, and after `close`.
-    bool wait(time_point deadline);
+    /// passed, after a stop, and after `close`.
+    bool wait(time_point deadline, const std::stop_token& token);
     /// True while a thread is in `run`.
     bool is_running();
 

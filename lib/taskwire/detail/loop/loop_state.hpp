@@ -42,7 +42,7 @@ struct loop_client::state {
     }
 
     /// A second loop could run no callback, and would only spin.
-    void run_until(time_point deadline) {
+    void run_until(time_point deadline, const std::stop_token& token) {
         if (loop.is_running() || is_in_run.exchange(true))
             throw error{detail::failure_with(
                 make_error_code(std::errc::resource_deadlock_would_occur),
@@ -53,7 +53,7 @@ struct loop_client::state {
             ~run_scope() { flag = false; }
         } const scope{is_in_run};
         dispatch();
-        while (!is_closed && loop.wait(deadline))
+        while (!is_closed && loop.wait(deadline, token))
             dispatch();
     }
 

@@ -64,8 +64,8 @@ failure publish_unconfirmed(channel_core& channel, const spec::basic::publish& m
                             const spec::basic::properties& properties, const offered_body& body) {
     observed_publish observed{method, properties, body.bytes()};
     auto observation = begin_publish(channel.queue().records(), observed);
-    const published_properties published{method, observed.properties()};
-    return end_unconfirmed(observation, channel.publish({method, published.get()}, body));
+    const auto head = published_head(method, observed.properties());
+    return end_unconfirmed(observation, channel.publish(head, body));
 }
 
 } // namespace taskwire::detail

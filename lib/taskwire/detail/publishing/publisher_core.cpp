@@ -112,12 +112,11 @@ void publisher_core::report_sent(std::uint64_t sequence) {
 void publisher_core::publish(const spec::basic::publish& method,
                              const spec::basic::properties& properties, const offered_body& body,
                              operation_id operation, outcome_callback&& done) {
-    const published_properties published{method, properties};
-    const proto::message_head head{method, published.get()};
+    const auto head = published_head(method, properties);
     if (sends_once() && admits(body.size()) && !has_invalid_expiration(properties))
         return send_once(head, method.immediate, body, operation, std::move(done));
     auto kept = spares_.take();
-    kept->assign(method, published.get(), body, queue_->records().bodies);
+    kept->assign(method, properties, body, queue_->records().bodies);
     keep_and_send(std::move(kept), head, operation, std::move(done));
 }
 

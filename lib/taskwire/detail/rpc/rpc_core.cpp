@@ -95,13 +95,11 @@ failure rpc_core::send(call_id id, pending& which) {
         return failure_with(errc::call_timed_out, "the request was not sent");
     auto method = request.head().method();
     auto properties = request.head().properties();
-    const auto correlation_id = std::to_string(id);
-    const auto expiration = std::to_string(left.count());
     method.mandatory = true;
-    properties.correlation_id = correlation_id;
+    properties.correlation_id = std::to_string(id);
     properties.reply_to = direct_reply_to;
     if (options_.requests_expire && !properties.expiration && left <= expiration_max)
-        properties.expiration = expiration;
+        properties.expiration = left;
     return channel_->publish({method, properties}, request.offer_body());
 }
 

@@ -26,29 +26,36 @@ shared_body keep_large(const offered_body& body, const body_pool& pool) {
     return share_copy(body.bytes(), pool);
 }
 
+std::string name_culprit(const spec::basic::publish& method,
+                         const spec::basic::properties& properties) {
+    const auto arguments = wire::measure(method);
+    return proto::fault_text(spec::basic::publish::name,
+                             arguments.fault != errc{} ? arguments : wire::measure(properties));
+}
+
 } // namespace
 
 void outgoing::assign(const spec::basic::publish& method, const spec::basic::properties& properties,
                       const offered_body& body, const body_pool& pool) {
-    const auto arguments = wire::measure(method);
-    const auto list = wire::measure(properties);
-    if (const auto& faulty = arguments.fault != errc{} ? arguments : list; faulty.fault != errc{})
-        return assign_fault(faulty.fault, proto::fault_text(spec::basic::publish::name, faulty));
+    const auto head = published_head(method, properties);
+    const auto sizes = head.measure();
+    if (sizes.fault != errc{})
+        return assign_fault(sizes.fault, name_culprit(method, properties));
     if (has_invalid_expiration(properties))
         return assign_fault(errc::invalid_expiration,
                             "'" + printable(properties.expiration.value_or("")) + "'");
     fault_ = {};
     is_mandatory_ = method.mandatory;
     is_immediate_ = method.immediate;
-    method_size_ = static_cast<std::uint16_t>(arguments.size);
-    list_size_ = 2 + list.size;
+    method_size_ = static_cast<std::uint16_t>(sizes.arguments);
+    list_size_ = sizes.property_list;
     const auto copied = body.is_large() ? std::string_view{} : body.bytes();
     const auto size = method_size_ + list_size_ + copied.size();
     if (!proto::block_pool::suits(block_, size)) {
         block_ = {};
         block_.reserve(size);
     }
-    char* const head_end = wire::encode_properties(wire::encode(block_.data(), method), properties);
+    char* const head_end = head.store_property_list(head.store_arguments(block_.data()));
     std::ranges::copy(copied, head_end);
     body_ =
         body.is_large() ? keep_large(body, pool) : shared_body{{head_end, copied.size()}, nullptr};

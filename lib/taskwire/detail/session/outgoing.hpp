@@ -71,12 +71,12 @@ class outgoing {
     outgoing() = default;
     outgoing(const spec::basic::publish& method, const spec::basic::properties& properties,
              const offered_body& body, const body_pool& pool = {}) {
-        assign(method, published_properties{method, properties}.get(), body, pool);
+        assign(method, properties, body, pool);
     }
     /// A message that cannot be sent.
     outgoing(errc fault, std::string text) { assign_fault(fault, std::move(text)); }
 
-    /// Replaces the message, and reuses its block. It takes the `published_properties`.
+    /// Replaces the message, and reuses its block. It encodes the `published_head`.
     void assign(const spec::basic::publish& method, const spec::basic::properties& properties,
                 const offered_body& body, const body_pool& pool);
     /// Copies a borrowed body.

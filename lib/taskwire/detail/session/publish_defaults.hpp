@@ -4,6 +4,7 @@
 #include <string_view>
 
 #include <taskwire/message.hpp>
+#include <taskwire/proto/message_head.hpp>
 #include <taskwire/spec.gen.hpp>
 
 namespace taskwire::detail {
@@ -28,27 +29,17 @@ inline bool has_invalid_expiration(const spec::basic::properties& properties) {
     return digits.empty() || digits.find_first_not_of("0123456789") != std::string_view::npos;
 }
 
-/// The properties with which a message is published: it is persistent unless they say otherwise.
-/// A direct reply is never stored, so it gets no mode. Apply this once to a message.
-///
-/// *Lifetimes*: it refers to the given properties, and copies them only if their mode changes.
-class published_properties {
-  public:
-    TASKWIRE_INLINE published_properties(const spec::basic::publish& method,
-                                         const spec::basic::properties& given)
-        : given_(given) {
-        if (given.delivery_mode == delivery_mode::omitted)
-            changed_.emplace(given).delivery_mode.reset();
-        else if (!given.delivery_mode && !is_direct_reply(method))
-            changed_.emplace(given).delivery_mode = delivery_mode::persistent;
-    }
-
-    const spec::basic::properties& get() const { return changed_ ? *changed_ : given_; }
-
-  private:
-    const spec::basic::properties& given_;
-    std::optional<spec::basic::properties> changed_;
-};
+/// A message is persistent unless its properties say otherwise. A direct reply is never stored, so
+/// it gets no mode. Apply this once to a message.
+TASKWIRE_INLINE proto::message_head published_head(const spec::basic::publish& method,
+                                                   const spec::basic::properties& properties) {
+    proto::message_head head{method, properties};
+    if (properties.delivery_mode == delivery_mode::omitted)
+        head.override_delivery_mode(std::nullopt);
+    else if (!properties.delivery_mode && !is_direct_reply(method))
+        head.override_delivery_mode(delivery_mode::persistent);
+    return head;
+}
 
 inline spec::basic::publish without_mandatory(spec::basic::publish method) {
     method.mandatory = false;

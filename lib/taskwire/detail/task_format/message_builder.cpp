@@ -48,8 +48,9 @@ task_message message_builder::build(const new_task& task,
     spec::basic::publish& method = message.method;
     method.mandatory = true;
     if (defaults_.exchange)
-        method.exchange = *defaults_.exchange;
-    method.routing_key = defaults_.exchange ? defaults_.routing_key : defaults_.queue;
+        method.exchange = std::string_view{*defaults_.exchange};
+    method.routing_key =
+        std::string_view{defaults_.exchange ? defaults_.routing_key : defaults_.queue};
     if (until.retry_queue) {
         const retry_priority priority =
             choose_ ? choose_(*until.retry_queue, priority_for(overrides)) : retry_priority::normal;

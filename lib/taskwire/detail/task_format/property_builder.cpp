@@ -36,7 +36,7 @@ property_builder::property_builder(const task_properties& common) : common_(comm
     if (common_.is_line)
         headers_.append(line_header, true);
     if (common_.ttl)
-        expiration_ = std::to_string(common_.ttl->count());
+        result_.expiration = *common_.ttl;
     result_.delivery_mode = common_.transient ? delivery_mode_transient : delivery_mode_persistent;
     result_.type = unless_empty(common_.type);
     result_.content_type = unless_empty(common_.content_type);
@@ -44,7 +44,6 @@ property_builder::property_builder(const task_properties& common) : common_(comm
     result_.reply_to = unless_empty(common_.reply_to);
     result_.app_id = unless_empty(common_.app_id);
     result_.priority = common_.priority;
-    result_.expiration = unless_empty(expiration_);
 }
 
 const spec::basic::properties& property_builder::make(std::string_view id, std::uint64_t now_s,
@@ -73,9 +72,11 @@ const spec::basic::properties& property_builder::overlay(const spec::basic::prop
     using all = spec::basic::properties;
     overlaid_ = result_;
     for (const auto text : {&all::type, &all::content_type, &all::content_encoding,
-                            &all::correlation_id, &all::reply_to, &all::app_id, &all::expiration})
+                            &all::correlation_id, &all::reply_to, &all::app_id})
         if (own.*text)
             overlaid_.*text = own.*text;
+    if (own.expiration)
+        overlaid_.expiration = own.expiration;
     if (own.priority)
         overlaid_.priority = own.priority;
     if (own.timestamp)

@@ -51,7 +51,6 @@ class property_builder {
 
   private:
     task_properties common_;
-    std::string expiration_;
     table headers_;
     table own_headers_; // of one task
     spec::basic::properties result_;

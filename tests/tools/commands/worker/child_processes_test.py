@@ -21,7 +21,7 @@ def status_of(pid):
         with open(f"/proc/{pid}/stat", encoding="ascii") as file:
             state, parent = file.read().rpartition(")")[2].split()[:2]
             return state, int(parent)
-    except FileNotFoundError:
+    except (FileNotFoundError, ProcessLookupError):
         return None
 
 
