@@ -5,8 +5,8 @@
 int main(int argc, char** argv) try {
     const char* url = std::getenv("AMQP_URL");
     const taskwire::blocking::client client{url != nullptr ? url : "amqp://"};
-    const taskwire::table quorum{{"x-queue-type", "quorum"}};
-    client.request(taskwire::spec::queue::declare{.queue = "task_queue", .arguments = quorum});
+    client.request(taskwire::spec::queue::declare{.queue = "task_queue",
+                                                  .arguments = {{"x-queue-type", "quorum"}}});
     const auto publisher = client.open_publisher();
     const auto outcome =
         publisher.publish({.routing_key = "task_queue"}, {}, argc > 1 ? argv[1] : "hello");

@@ -11,8 +11,8 @@ int main(int argc, char** argv) try {
     const char* url = std::getenv("AMQP_URL");
     const taskwire::blocking::client client{url != nullptr ? url : "amqp://"};
     client.stop_on_signals();
-    const taskwire::table quorum{{"x-queue-type", "quorum"}};
-    client.request(taskwire::spec::queue::declare{.queue = "order_log", .arguments = quorum});
+    client.request(taskwire::spec::queue::declare{.queue = "order_log",
+                                                  .arguments = {{"x-queue-type", "quorum"}}});
     const auto orders = client.open_consumer("order_log", {.prefetch_count = 16});
     orders.run([&](const taskwire::delivery& order) {
         std::ofstream database{path, std::ios::app};

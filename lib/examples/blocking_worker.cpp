@@ -6,8 +6,8 @@ int main() try {
     const char* url = std::getenv("AMQP_URL");
     const taskwire::blocking::client client{url != nullptr ? url : "amqp://"};
     client.stop_on_signals();
-    const taskwire::table quorum{{"x-queue-type", "quorum"}};
-    client.request(taskwire::spec::queue::declare{.queue = "task_queue", .arguments = quorum});
+    client.request(taskwire::spec::queue::declare{.queue = "task_queue",
+                                                  .arguments = {{"x-queue-type", "quorum"}}});
     const auto consumer = client.open_consumer("task_queue");
     while (const auto task = consumer.next()) {
         std::cout << task->body() << '\n' << std::flush; // the work

@@ -8,9 +8,9 @@ asio::awaitable<int> inquire(std::string url) {
     const auto options = taskwire::client_options::from_uri(url);
     auto client = co_await taskwire::client::open(co_await asio::this_coro::executor, options);
     auto dead = co_await client.request(declare{.exclusive = true});
-    const taskwire::table to_dead{{"x-dead-letter-exchange", ""},
-                                  {"x-dead-letter-routing-key", dead->queue}};
-    auto work = co_await client.request(declare{.exclusive = true, .arguments = to_dead});
+    auto work = co_await client.request(declare{
+        .exclusive = true,
+        .arguments = {{"x-dead-letter-exchange", ""}, {"x-dead-letter-routing-key", dead->queue}}});
     auto publisher = co_await client.open_publisher();
     co_await publisher.publish({.routing_key = work->queue}, {}, "task");
     auto worker = co_await client.open_consumer(work->queue);

@@ -20,8 +20,8 @@ asio::awaitable<void> send(std::string task) {
     const auto connection =
         co_await tw::connection::connect(co_await asio::this_coro::executor, options);
     const auto channel = co_await connection.open_channel();
-    const tw::table quorum{{"x-queue-type", "quorum"}};
-    co_await channel.request(tw::spec::queue::declare{.queue = "task_queue", .arguments = quorum});
+    co_await channel.request(
+        tw::spec::queue::declare{.queue = "task_queue", .arguments = {{"x-queue-type", "quorum"}}});
 
     const auto publisher = co_await tw::publisher::open(connection);
     const auto outcome = co_await publisher.publish({.routing_key = "task_queue"},

@@ -9,14 +9,13 @@
 asio::awaitable<int> follow(std::string url) {
     const auto options = taskwire::client_options::from_uri(url);
     auto client = co_await taskwire::client::open(co_await asio::this_coro::executor, options);
-    const taskwire::table type{{"x-queue-type", "stream"}};
-    co_await client.request(taskwire::spec::queue::declare{.queue = "events", .arguments = type});
+    co_await client.request(taskwire::spec::queue::declare{
+        .queue = "events", .arguments = {{"x-queue-type", "stream"}}});
 
     std::int64_t next = 0;
     std::ifstream{"events.offset"} >> next;
-    const taskwire::table from{{"x-stream-offset", next}};
-    auto events =
-        co_await client.open_consumer("events", {.prefetch_count = 100, .arguments = from});
+    auto events = co_await client.open_consumer(
+        "events", {.prefetch_count = 100, .arguments = {{"x-stream-offset", next}}});
     co_await events.run([](const taskwire::delivery& event) {
         std::cout << event.body() << '\n' << std::flush;
         std::ofstream{"events.offset.new"} << event.stream_offset().value_or(0) + 1;

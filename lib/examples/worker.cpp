@@ -18,8 +18,8 @@ using namespace asio::experimental::awaitable_operators;
 
 asio::awaitable<void> do_tasks(const tw::connection& connection) {
     const auto channel = co_await connection.open_channel();
-    const tw::table quorum{{"x-queue-type", "quorum"}};
-    co_await channel.request(tw::spec::queue::declare{.queue = "task_queue", .arguments = quorum});
+    co_await channel.request(
+        tw::spec::queue::declare{.queue = "task_queue", .arguments = {{"x-queue-type", "quorum"}}});
     const auto consumer =
         co_await tw::consumer::open(connection, "task_queue", {.prefetch_count = 1});
     std::cout << " [*] Waiting for messages. To exit press CTRL+C\n" << std::flush;

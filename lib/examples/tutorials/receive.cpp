@@ -11,8 +11,8 @@ int main() try {
     const taskwire::blocking::client client{url != nullptr ? url : "amqp://"};
     client.stop_on_signals();
 
-    const taskwire::table quorum{{"x-queue-type", "quorum"}};
-    client.request(spec::queue::declare{.queue = "hello", .arguments = quorum});
+    client.request(
+        spec::queue::declare{.queue = "hello", .arguments = {{"x-queue-type", "quorum"}}});
 
     const auto consumer = client.open_consumer("hello");
     std::cout << "waiting for messages\n" << std::flush;

@@ -38,8 +38,8 @@ int main() try {
     const taskwire::blocking::client client{url != nullptr ? url : "amqp://"};
     client.stop_on_signals();
 
-    const taskwire::table quorum{{"x-queue-type", "quorum"}};
-    client.request(spec::queue::declare{.queue = "rpc_queue", .arguments = quorum});
+    client.request(
+        spec::queue::declare{.queue = "rpc_queue", .arguments = {{"x-queue-type", "quorum"}}});
 
     const auto consumer = client.open_consumer("rpc_queue");
     std::cout << "waiting for requests\n" << std::flush;
@@ -48,8 +48,7 @@ int main() try {
             consumer.reply(*request, std::to_string(fibonacci(*index)));
         } else {
             const char* reason = "expected a number from 0 to 92";
-            const taskwire::table headers{{taskwire::call_error_header, reason}};
-            consumer.reply(*request, reason, {.headers = headers});
+            consumer.reply(*request, reason, {.headers = {{taskwire::call_error_header, reason}}});
         }
     }
 } catch (const std::exception& error) {

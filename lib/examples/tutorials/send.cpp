@@ -10,8 +10,8 @@ int main() try {
     const char* url = std::getenv("AMQP_URL");
     const taskwire::blocking::client client{url != nullptr ? url : "amqp://"};
 
-    const taskwire::table quorum{{"x-queue-type", "quorum"}};
-    client.request(spec::queue::declare{.queue = "hello", .arguments = quorum});
+    client.request(
+        spec::queue::declare{.queue = "hello", .arguments = {{"x-queue-type", "quorum"}}});
 
     const auto publisher = client.open_publisher();
     const auto outcome = publisher.publish({.routing_key = "hello"}, {}, "Hello World!");
