@@ -42,13 +42,13 @@ inline void wait_past_flush(const shared_loop::wait& waiting, const records& cli
 class blocking_call {
   public:
     /// A call that does not wait.
-    explicit blocking_call(std::shared_ptr<const blocking_state> of)
-        : blocking_call(std::move(of), {}, {}, false) {}
+    explicit blocking_call(std::shared_ptr<const blocking_state> handle_state)
+        : blocking_call(std::move(handle_state), {}, {}, false) {}
     /// A call that may wait. It begins with a cancellation point. If the limit has no time, it
     /// takes `fallback`, or else the client's timeout.
-    blocking_call(std::shared_ptr<const blocking_state> of, const wait_limit& limit,
+    blocking_call(std::shared_ptr<const blocking_state> handle_state, const wait_limit& limit,
                   std::optional<std::chrono::milliseconds> fallback = {})
-        : blocking_call(std::move(of), limit.token(),
+        : blocking_call(std::move(handle_state), limit.token(),
                         limit.time_left().or_else([&] { return fallback; }), true) {}
 
     /// True if the call's own token has stopped.
@@ -129,9 +129,11 @@ class blocking_call {
 
     /// The part of a call that outlasts the lock.
     struct scope {
-        scope(std::shared_ptr<const blocking_state> of, const std::stop_token& stop_token,
+        scope(std::shared_ptr<const blocking_state> handle_state, const std::stop_token& stop_token,
               bool may_wait)
-            : state(std::move(of)), context(*require_state(state).context), token(stop_token) {
+            : state(std::move(handle_state)),
+              context(*require_state(state).context),
+              token(stop_token) {
             if (context.loop.is_entered() || context.callbacks.is_current()) [[unlikely]]
                 throw error{failure_with(make_error_code(std::errc::resource_deadlock_would_occur),
                                          "a callback has called its own blocking client; leave "
@@ -152,9 +154,9 @@ class blocking_call {
         std::optional<std::stop_callback<stop_handler>> on_stop;
     };
 
-    blocking_call(std::shared_ptr<const blocking_state> of, const std::stop_token& token,
+    blocking_call(std::shared_ptr<const blocking_state> handle_state, const std::stop_token& token,
                   std::optional<std::chrono::milliseconds> time, bool may_wait)
-        : scope_(std::move(of), token, may_wait),
+        : scope_(std::move(handle_state), token, may_wait),
           loop_(scope_.context.loop),
           visit_(loop_),
           longest_(time.value_or(scope_.context.call_timeout)) {
