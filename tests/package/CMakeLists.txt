@@ -1,6 +1,6 @@
 # What people install. First a user's project, with the installed package and with this tree by
 # FetchContent. It must build without Python and pugixml.
-if(NOT TARGET taskwire_client)
+if(NOT TARGET taskwire_client OR TASKWIRE_TEST_BROKER)
     return()
 endif()
 if(TASKWIRE_BUILD_TOOLS)
