@@ -59,7 +59,7 @@ connect_options limited_options(std::uint16_t port, bool tls, std::chrono::milli
     result.protocol.heartbeat = 0s;
     result.protocol.handshake_timeout = limit;
     result.protocol.request_timeout = limit;
-    result.protocol.close_timeout = 100ms;
+    result.protocol.close_timeout = limit;
     return result;
 }
 
