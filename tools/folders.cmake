@@ -77,7 +77,7 @@ taskwire_add_folder(queues/stats
         status_reader.cpp status_reader_counts.cpp status_text.cpp vhost_listing.cpp
     USES taskwire_tools_management)
 taskwire_add_folder(queues/admin
-    SOURCES move_target.cpp session.cpp transfer.cpp work_queue_pass.cpp
+    SOURCES idle_check.cpp move_target.cpp peeker.cpp session.cpp transfer.cpp work_queue_pass.cpp
     USES taskwire_tools_browse taskwire_tools_stats)
 
 # No subcommand sees another.
@@ -105,7 +105,7 @@ taskwire_add_folder(commands/pause_resume
     SOURCES pause_resume.cpp
     USES taskwire_tools_admin)
 taskwire_add_folder(commands/peek
-    SOURCES idle_check.cpp peek.cpp
+    SOURCES peek.cpp
     USES taskwire_tools_admin)
 taskwire_add_folder(commands/producer
     SOURCES delimiter.cpp doubtful_tasks.cpp dry_run.cpp help_text.cpp input_loop.cpp
@@ -145,13 +145,17 @@ taskwire_add_folder(commands/worker/scheduler
         task_history.cpp
     USES taskwire_tools_task_format)
 taskwire_add_folder(commands/worker
-    SOURCES connections.cpp driver.cpp driver_actions.cpp queue_counter.cpp run.cpp
+    SOURCES connections.cpp driver.cpp driver_actions.cpp dry_run.cpp queue_counter.cpp run.cpp
         stop_watchdog.cpp task.cpp worker.cpp worker_events.cpp
+        command/arithmetic.cpp command/command_checks.cpp command/command_template.cpp
+        command/field_use.cpp command/inline_code.cpp command/placeholders.cpp
+        command/shell_placeholders.cpp command/shell_syntax.cpp command/task_fields.cpp
+        command/variables.cpp
         intake/ack_receipts.cpp intake/ack_sender.cpp intake/cancellations.cpp intake/fetcher.cpp
         intake/in_flight.cpp intake/queue_consumer.cpp intake/queue_setup.cpp
         options/child_options.cpp options/command_check.cpp options/command_options.cpp
-        options/help_text.cpp options/inline_code.cpp options/option_table.cpp options/options.cpp
-        options/placeholder_checks.cpp options/result_options.cpp options/scheduling_options.cpp
+        options/help_text.cpp options/option_table.cpp options/options.cpp
+        options/result_options.cpp options/scheduling_options.cpp
         publish/copy_publisher.cpp publish/failing_replies.cpp publish/lease_client.cpp
         publish/result_publisher.cpp publish/retry_monitor.cpp
         report/event_json.cpp report/event_text.cpp report/metrics.cpp report/statistics.cpp
@@ -159,15 +163,14 @@ taskwire_add_folder(commands/worker
         runners/body_writer.cpp runners/child_protocol.cpp runners/child_slot.cpp
         runners/command_output.cpp runners/command_run.cpp runners/metadata.cpp
         runners/output_capture.cpp runners/output_shape.cpp runners/process_runner.cpp
-        runners/run_label.cpp runners/stay_open_runner.cpp runners/substitution.cpp
-        runners/task_environment.cpp runners/task_fields.cpp runners/task_output.cpp
-        runners/verdict.cpp
+        runners/run_label.cpp runners/stay_open_runner.cpp runners/task_command.cpp
+        runners/task_environment.cpp runners/task_output.cpp runners/verdict.cpp
         services/dead_node_check.cpp services/empty_check.cpp services/monitor.cpp
         services/pause_watch.cpp services/permit_client.cpp services/queue_health.cpp
         services/queue_sampler.cpp services/queue_supervisor.cpp services/roll_call_probe.cpp
         services/roll_call_responder.cpp services/roll_calls.cpp services/shared_limit.cpp
-    USES taskwire_tools_browse taskwire_tools_stats taskwire_tools_scheduler taskwire_tools_health
-        taskwire_tools_input taskwire_tools_process nlohmann_json::nlohmann_json)
+    USES taskwire_tools_admin taskwire_tools_scheduler taskwire_tools_health taskwire_tools_input
+        taskwire_tools_process nlohmann_json::nlohmann_json)
 
 taskwire_add_folder(main
     SOURCES overview.cpp subcommands.cpp

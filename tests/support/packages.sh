@@ -54,7 +54,7 @@ packages_of() {
         echo strace valgrind clang-format-22 clang-tidy-22 faketime shellcheck flake8 mypy lowdown \
             man-db zsh fish lintian busybox-static python3-kubernetes python3-yaml git iproute2 \
             prometheus microsocks tinyproxy-bin socat nodejs php-cli ruby perl tmux python3-croniter \
-            softhsm2 libengine-pkcs11-openssl g++-12
+            softhsm2 libengine-pkcs11-openssl g++-12 parallel
         ;;
     docs) echo doxygen python3-sphinx python3-myst-parser furo ;;
     packaging) echo dpkg-dev file ;;

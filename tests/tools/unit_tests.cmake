@@ -57,11 +57,13 @@ taskwire_add_folder_test(commands/top commands
 taskwire_add_folder_test(commands/topology commands
     options_test.cpp policy_audit_test.cpp)
 taskwire_add_folder_test(commands/worker commands
-    header_scaling_test.cpp stop_watchdog_test.cpp task_test.cpp options/command_check_test.cpp
+    header_scaling_test.cpp stop_watchdog_test.cpp task_test.cpp command/arithmetic_test.cpp
+    command/command_template_test.cpp command/inline_code_test.cpp command/placeholders_test.cpp
+    command/shell_syntax_test.cpp command/task_fields_test.cpp options/command_check_test.cpp
     options/options_test.cpp publish/failing_replies_test.cpp report/event_text_test.cpp
     report/metrics_test.cpp report/statistics_test.cpp runners/body_writer_test.cpp
-    runners/command_output_test.cpp runners/metadata_test.cpp runners/substitution_test.cpp
-    runners/task_environment_test.cpp runners/task_fields_test.cpp runners/verdict_test.cpp
+    runners/command_output_test.cpp runners/metadata_test.cpp runners/task_command_test.cpp
+    runners/task_environment_test.cpp runners/verdict_test.cpp
     services/queue_health_test.cpp scheduler/finished_tasks_test.cpp
     scheduler/retry_policy_test.cpp)
 taskwire_add_folder_test(commands/worker/scheduler scheduler

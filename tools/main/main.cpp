@@ -10,5 +10,6 @@ int main(int argc, char** argv) {
     const subcommand* const chosen = arguments.empty() ? nullptr : find_subcommand(arguments[0]);
     if (chosen == nullptr)
         return run_program("taskwire", arguments, overview::run);
-    return run_program("taskwire " + std::string(chosen->name), arguments.subspan(1), chosen->run);
+    return run_program("taskwire " + std::string(chosen->name), arguments.subspan(1), chosen->run,
+                       chosen->table());
 }

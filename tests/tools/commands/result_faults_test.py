@@ -170,6 +170,14 @@ class Faults(ResultCase):
                            env={name: value for name, value in os.environ.items() if name != "PYTHONUNBUFFERED"})
         self.assertEqual((out, self.bodies(target)), (b"loaded\n", ["A", "B"]))
 
+    def test_a_handler_that_loads_for_long_gets_no_request_meanwhile(self):
+        target = self.other_queue("next")
+        self.publish(b"a")
+        handler = ("import fcntl, termios, time; time.sleep(11)\n"
+                   f"print('waiting bytes:', sum(fcntl.ioctl(0, termios.FIONREAD, bytes(4))))\n{UPPER}")
+        out, _ = self.work("--stay-open", "--then", target, "--once", self.queue, sys.executable, "-c", handler)
+        self.assertEqual((out, self.bodies(target)), (b"waiting bytes: 0\n", ["A"]))
+
     def test_the_timeout_also_limits_a_stalled_reader(self):
         self.start("--reply", self.queue, "head", "-c", "{}", "/dev/zero")
         producer, _ = self.start_producer("--wait-timeout", "2s", "1000000")

@@ -17,7 +17,7 @@ def in_tables(page, heading):
     """The names in backquotes in the tables of one section, with its subsections."""
     section = (TOOLS / "docs" / page).read_text(encoding="utf-8").split(f"\n## {heading}\n")[1].split("\n## ")[0]
     rows = "\n".join(re.findall(r"^\|.*", section, re.M))
-    return {each.removeprefix("$").removesuffix("<NAME>") for each in re.findall(r"`([^`]+)`", rows)}
+    return {each.removeprefix("$").split("<")[0] for each in re.findall(r"`([^`]+)`", rows)}
 
 
 class Reference(unittest.TestCase):
@@ -30,7 +30,7 @@ class Reference(unittest.TestCase):
         self.assert_documented(names, 22, "commands.md", "Environment variables")
 
     def test_each_placeholder(self):
-        self.assert_documented(in_sources("commands/worker/runners/substitution.cpp", r'"(\{\w+\})"'), 4,
+        self.assert_documented(in_sources("commands/worker/command/placeholders.cpp", r'"(\{[\w./]+\})"'), 8,
                                "commands.md", "Placeholders")
 
     def test_each_metadata_field(self):

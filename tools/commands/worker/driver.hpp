@@ -84,6 +84,10 @@ class driver {
     /// longer wants.
     void free_channels();
 
+    /// Null if the worker does not hold that task.
+    const held_delivery* find_task(scheduling::delivery_number number) {
+        return held_.find(number);
+    }
     const any_runner& task_runner() const { return runner_; }
     /// The queue's consumers that are running or about to start.
     std::vector<const queue_consumer*> consumers(std::size_t queue) const;

@@ -1,5 +1,6 @@
 #include <commands/worker/run.hpp>
 
+#include <commands/worker/dry_run.hpp>
 #include <commands/worker/options/command_check.hpp>
 #include <commands/worker/options/options.hpp>
 #include <commands/worker/report/event_json.hpp>
@@ -14,9 +15,11 @@
 #include <common/process/file_limit.hpp>
 #include <common/process/interpreter.hpp>
 
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <algorithm>
+#include <array>
 #include <cstdio>
 #include <filesystem>
 #include <format>
@@ -64,11 +67,12 @@ bool can_execute_command(const worker_options& options, reporter& log) {
 }
 
 /// A running command takes two output pipes, a pidfd and the pipe for the error of exec. A
-/// long-lived one also has a pipe as its stdin.
+/// long-lived one and a batch also take one for stdin.
 void provide_open_files(const worker_options& options, reporter& log) {
     constexpr std::uint64_t own_count = 32;    // with those of a command that is just starting
     constexpr std::uint64_t spare_count = 256; // for health checks, and background processes' pipes
-    const std::uint64_t needed = own_count + options.jobs * (options.stays_open ? 5 : 4);
+    const std::uint64_t needed =
+        own_count + options.jobs * (options.stays_open || options.batch_size ? 5 : 4);
     const std::uint64_t limit = raise_file_limit(needed + spare_count);
     if (limit < needed) {
         log.important_warning(std::format(
@@ -76,6 +80,20 @@ void provide_open_files(const worker_options& options, reporter& log) {
             "hard limit (ulimit -Hn, or LimitNOFILE= under systemd)",
             options.jobs, needed, limit));
     }
+}
+
+/// `worker QUEUE COMMAND <FILE` looks as if COMMAND read FILE. A file that has been read in part
+/// belongs to the caller, such as a `while read` loop.
+void refuse_file_on_stdin(const shared_options& options) {
+    struct stat input{};
+    const bool is_for_option = std::ranges::contains(
+        std::array{options.config, options.url_file, options.cacert, options.cert, options.key},
+        "/dev/stdin");
+    if (!is_for_option && ::fstat(STDIN_FILENO, &input) == 0 && S_ISREG(input.st_mode) &&
+        input.st_size > 0 && ::lseek(STDIN_FILENO, 0, SEEK_CUR) == 0)
+        throw usage_error("redirect the file inside the command, as in --shell 'job {} <FILE': no "
+                          "command gets the worker's own stdin. If it is not needed, add "
+                          "</dev/null");
 }
 
 } // namespace
@@ -88,6 +106,13 @@ int run(const invocation& call) {
     }
     if (options.runner() == runner_kind::print && was_closed(STDOUT_FILENO))
         throw usage_error("stdout is closed; --to-stdout would lose the bodies");
+    if (options.runs_commands())
+        refuse_file_on_stdin(options.shared);
+    if (options.is_dry_run) {
+        admin::session session(call, options.shared);
+        return can_execute_command(options, session.log()) ? dry_run(options, session)
+                                                           : to_int(exit_code::configuration);
+    }
     const connect_options to = resolve(options.shared, call.command);
     console out(call.command, options.shared, to, options.logs_json ? message_json : nullptr);
     if (options.runs_commands() && !can_execute_command(options, out.says))

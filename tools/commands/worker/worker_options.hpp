@@ -1,5 +1,8 @@
 #pragma once
 
+#include <commands/worker/command/arithmetic.hpp>
+#include <commands/worker/command/command_template.hpp>
+#include <commands/worker/command/task_fields.hpp>
 #include <commands/worker/scheduler/permit_pool.hpp>
 #include <commands/worker/scheduler/rate_limiter.hpp>
 #include <commands/worker/scheduler/retry_policy.hpp>
@@ -47,14 +50,17 @@ struct reply_timeouts {
 };
 
 inline constexpr std::chrono::milliseconds pause_check_default{4'000};
+inline constexpr std::chrono::milliseconds start_timeout_default = std::chrono::minutes{5};
 
 /// The command line of `taskwire worker`.
 struct worker_options {
     shared_options shared;
     std::vector<queue_choice> queues;
-    std::vector<std::string> command; // empty with --to-stdout
-    /// In the command's arguments; "": they have no placeholders at all.
-    std::string body_placeholder = "{}";
+    std::vector<std::string> command; // empty with --to-stdout; with --shell, that of the shell
+    command_template parsed_command;
+    arithmetic_use arithmetic = arithmetic_use::none; // of its shell lines
+    std::optional<field_use> fields;                  // with --fields
+    bool is_dry_run = false;
     std::optional<std::string> passed_url; // of the broker, for the command
 
     std::size_t jobs = 1;
@@ -74,7 +80,7 @@ struct worker_options {
     std::uint16_t prefetch_count = 100;
 
     bool stays_open = false;
-    std::chrono::milliseconds start_timeout{std::chrono::minutes{5}}; // 0 = none
+    std::chrono::milliseconds start_timeout = start_timeout_default; // 0 = none
     std::chrono::milliseconds start_allowance{0}; // --start-timeout, if it was given
     std::optional<std::uint64_t> child_task_count_max;
     std::optional<std::uint64_t> child_size_max; // resident bytes

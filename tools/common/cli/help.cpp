@@ -100,7 +100,7 @@ std::string render_help(const command_table& table) {
     result += "\nExamples:\n";
     for (const help_row& each : table.help.examples)
         result += std::format("  # {}\n  {}\n", each.text, each.term);
-    for (const option_group& group : table.groups) {
+    for (const option_group& group : table.help_groups()) {
         result += std::format("\n{}:\n", group.title);
         for (const option& each : group.options)
             result += render_option(each, each.long_help());

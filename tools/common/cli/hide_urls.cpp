@@ -11,18 +11,26 @@ namespace taskwire::tools {
 
 namespace {
 
-/// The short options without a value: -u may follow them in the same argument.
-constexpr std::string_view flag_letters = "0hlqvwy";
+bool takes_url(const option* row) {
+    return row != nullptr && row->value.name == "URL";
+}
 
 /// Where the URL begins if `argument` takes one: at its end if the URL is the next argument.
-std::optional<std::size_t> url_position(std::string_view argument) {
-    const std::string_view name = argument.substr(0, argument.find('='));
-    if (name == "--url" || name == "--to-url" || name == "--api-url")
-        return std::min(name.size() + 1, argument.size());
-    const std::size_t letter = argument.find_first_not_of(flag_letters, 1);
-    if (letter == std::string_view::npos || argument.front() != '-' || argument[letter] != 'u')
-        return std::nullopt;
-    return letter + 1;
+std::optional<std::size_t> url_position(std::string_view argument, const command_table& table) {
+    if (argument.starts_with("--")) {
+        const std::string_view name = argument.substr(0, argument.find('='));
+        return takes_url(table.find(name))
+                   ? std::optional(std::min(name.size() + 1, argument.size()))
+                   : std::nullopt;
+    }
+    for (std::size_t letter = 1; argument.starts_with('-') && letter < argument.size(); ++letter) {
+        const option* const row = table.find(std::string{'-', argument[letter]});
+        if (takes_url(row))
+            return letter + 1;
+        if (row != nullptr && !row->is_flag())
+            break; // the rest is its value
+    }
+    return std::nullopt;
 }
 
 /// The old length stays, for the arguments lie one behind the other.
@@ -35,9 +43,9 @@ void overwrite(char* url) {
 
 } // namespace
 
-void hide_urls(const std::vector<char*>& arguments) {
+void hide_urls(std::span<char* const> arguments, const command_table& table) {
     for (std::size_t i = 0; i < arguments.size(); ++i) {
-        const auto at = url_position(arguments[i]);
+        const auto at = url_position(arguments[i], table);
         if (!at)
             continue;
         const bool is_next = arguments[i][*at] == '\0' && i + 1 < arguments.size();

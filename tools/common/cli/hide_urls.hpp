@@ -1,12 +1,13 @@
 #pragma once
 
-#include <vector>
+#include <common/cli/option.hpp>
+
+#include <span>
 
 namespace taskwire::tools {
 
-/// Overwrites the URLs among a program's own arguments, the values of -u, --url, --to-url and
-/// --api-url, with their redacted form: every user of the machine can list its processes with their
-/// arguments.
-void hide_urls(const std::vector<char*>& arguments);
+/// Overwrites the value of each option of `table` that takes a URL with its redacted form: every
+/// user of the machine can list its processes with their arguments.
+void hide_urls(std::span<char* const> arguments, const command_table& table);
 
 } // namespace taskwire::tools

@@ -1,11 +1,15 @@
 #include <common/cli/option.hpp>
 
 #include <cctype>
+#include <format>
 
 namespace taskwire::tools {
 
 std::string option::short_help() const {
-    return std::string(summary) + (value.usual.empty() ? "" : " (default: " + value.usual + ")");
+    if (value.usual.empty())
+        return std::string(summary);
+    return std::format("{} (default: {}{}{})", summary, value.usual,
+                       traits.if_given.empty() ? "" : "; if given, ", traits.if_given);
 }
 
 std::string option::long_help() const {
@@ -17,6 +21,19 @@ std::vector<const option*> command_table::options() const {
     for (const option_group& group : groups)
         for (const option& each : group.options)
             result.push_back(&each);
+    return result;
+}
+
+std::vector<option_group> command_table::help_groups() const {
+    std::vector<option_group> result;
+    option_group rare{"Rarely needed", {}};
+    for (const option_group& group : groups) {
+        result.push_back({group.title, {}});
+        for (const option& each : group.options)
+            (each.traits.is_rare ? rare : result.back()).options.push_back(each);
+    }
+    result.push_back(std::move(rare));
+    std::erase_if(result, [](const option_group& each) { return each.options.empty(); });
     return result;
 }
 

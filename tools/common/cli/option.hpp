@@ -28,12 +28,27 @@ struct option_value {
     bool may_be_empty = false;
 };
 
+struct option_traits {
+    /// Other programs hardly have an option of this name, so it is a mistake after COMMAND.
+    bool is_distinctive = false;
+    bool is_rare = false; // --help shows it last
+    /// Follows the default in the help, if giving that value differs from leaving the option out.
+    std::string_view if_given = {};
+};
+
+namespace traits {
+inline constexpr option_traits distinctive{.is_distinctive = true};
+inline constexpr option_traits rare{.is_rare = true};
+inline constexpr option_traits distinctive_and_rare{.is_distinctive = true, .is_rare = true};
+} // namespace traits
+
 /// A row of the table.
 struct option {
     std::string names; // "-j,--jobs" or "--shell"
     option_value value;
     std::string_view summary;      // one phrase, without a full stop
     std::string_view details = {}; // whole sentences, which -h leaves out
+    option_traits traits = {};
 
     std::string long_name() const { return names.substr(names.find("--")); }
     /// "" if it has none.
@@ -93,6 +108,8 @@ struct command_table {
     /// True if it reads the section of another subcommand, and knows only some options there.
     bool shares_section() const { return name != section; }
     std::vector<const option*> options() const;
+    /// The groups as the help shows them: the rare options are in a last group of their own.
+    std::vector<option_group> help_groups() const;
     /// By `--jobs` or `-j`; null if there is none.
     const option* find(std::string_view typed) const;
 };

@@ -56,7 +56,8 @@ void remember_own_passwords(const invocation& call) {
 
 } // namespace
 
-int run_program(const std::string& command, std::span<char*> arguments, entry_point run) {
+int run_program(const std::string& command, std::span<char*> arguments, entry_point run,
+                const command_table& table) {
     open_standard_descriptors();
     std::signal(SIGPIPE, SIG_IGN);
     std::signal(SIGXFSZ, SIG_IGN); // a write beyond `ulimit -f` then fails like one to a full disk
@@ -64,7 +65,7 @@ int run_program(const std::string& command, std::span<char*> arguments, entry_po
     reporter says(command, no_line, 0, false);
     const invocation call{command, {arguments.begin(), arguments.end()}};
     try {
-        hide_urls({arguments.begin(), arguments.end()});
+        hide_urls(arguments, table);
         remember_own_passwords(call);
         const int exit_status = run(call);
         if ((std::fflush(stdout) != 0 || std::ferror(stdout) != 0) && errno != EPIPE &&

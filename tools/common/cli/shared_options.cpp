@@ -126,11 +126,11 @@ option_group connection_options(shared_options& out) {
          {"--insecure", takes::nothing(out.insecure), "Do not verify the broker's TLS certificate"},
          {"--heartbeat",
           takes::parsed("TIME", out.heartbeat, parse_heartbeat, spell_duration(heartbeat_default)),
-          "AMQP heartbeat interval", "0 accepts the broker's proposal."},
+          "AMQP heartbeat interval", "0 accepts the broker's proposal.", traits::rare},
          {"--connect-timeout",
           takes::parsed("TIME", out.connect_timeout, parse_duration,
                         spell_duration(connect_options{}.connect_timeout)),
-          "Time limit for connecting to one host"}}};
+          "Time limit for connecting to one host", "", traits::rare}}};
 }
 
 option_group output_options(shared_options& out, const char* quiet_names) {
@@ -144,7 +144,7 @@ option_group output_options(shared_options& out, const char* quiet_names) {
          {"-v,--verbose", takes::nothing(out.verbose), "Print more detail; -vv prints even more"},
          {"--color",
           takes::parsed("WHEN", out.color, parse_color_choice, "auto", {"auto", "always", "never"}),
-          "When to use colours", "WHEN is auto, always or never."},
+          "When to use colours", "WHEN is auto, always or never.", traits::rare},
          {"--progress", takes::one_of("HOW", out.progress, ways), "How to show progress",
           "HOW is auto (a bar on a terminal), bar, plain (an occasional line) or none."}}};
 }

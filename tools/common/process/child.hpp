@@ -1,5 +1,6 @@
 #pragma once
 
+#include <common/io/unique_fd.hpp>
 #include <common/process/command.hpp>
 
 #include <asio/any_io_executor.hpp>
@@ -60,6 +61,8 @@ struct child_spec {
     /// 0, it first gets kill_after to finish.
     bool ends_session = false;
     stdin_source source = stdin_source::body;
+    /// If not null, start() stores a duplicate of stdin there, which shows how far it was read.
+    unique_fd* input_copy = nullptr;
 };
 
 enum class ending {

@@ -26,7 +26,7 @@ std::string_view name_of(std::string_view variable) {
 
 bool is_ours_alone(std::string_view name) {
     return name == "AMQP_URL" || name == "NOTIFY_SOCKET" || name.starts_with("TASKWIRE_") ||
-           name.starts_with("TASK_H_") ||
+           name.starts_with("TASK_H_") || name.starts_with("TASK_PLACEHOLDER_") ||
            std::find(std::begin(task_names), std::end(task_names), name) != std::end(task_names);
 }
 

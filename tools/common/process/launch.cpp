@@ -43,6 +43,11 @@ system_failure launch(const child_spec& spec, output_pipe& standard_output,
     unique_fd input;
     if (const system_failure failure = open_input(spec, input))
         return failure;
+    if (spec.input_copy != nullptr) {
+        spec.input_copy->reset(::fcntl(input.get(), F_DUPFD_CLOEXEC, 0));
+        if (!*spec.input_copy)
+            return {errno, "fcntl"};
+    }
     unique_fd metadata_file = make_input_file("taskwire-metadata", spec.metadata);
     if (!metadata_file)
         return {errno, "memfd_create"};

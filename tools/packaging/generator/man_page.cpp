@@ -69,7 +69,7 @@ std::string environment(const command_table& table) {
 
 std::string options(const command_table& table) {
     std::string result;
-    for (const option_group& group : table.groups) {
+    for (const option_group& group : table.help_groups()) {
         result += std::format(".SS {}\n", group.title);
         for (const option& each : group.options)
             result += std::format(

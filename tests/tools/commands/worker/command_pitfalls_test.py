@@ -66,12 +66,23 @@ class ShellLines(PitfallCase):
                 self.assertEqual(self.output("--shell " + shlex.quote(line + "; echo went on"), expect=1), "")
         self.assertEqual(self.output("--shell 'set +e +o pipefail; false; false | echo went on'"), "went on\n")
 
-    def test_a_line_prints_what_it_prints_in_dash(self):
-        for name in ("start", ".bashrc"):
-            (self.home / name).write_text("echo start-up file\n")
-        line = shlex.quote(r"""echo {a,b} 'c\td'; echo "$BASH_ENV" """)
-        out = self.output("--shell " + line, BASH_ENV="./start", HOME=str(self.home), SSH_CLIENT="a", SHLVL="0")
-        self.assertEqual(out, "{a,b} c\td\n./start\n")
+    def test_a_line_gets_the_settings_of_bash_but_not_bashrc(self):
+        (self.home / ".bashrc").write_text("echo bashrc\n")
+        (self.home / "start").write_text("name=set; false\n")
+        variables = {"BASH_ENV": "./start", "HOME": str(self.home), "SSH_CLIENT": "a", "SHLVL": "0",
+                     "BASH_FUNC_greet%%": "() { echo hello $1; }"}
+        self.assertEqual(self.output("--shell 'greet $name'", **variables), "hello set\n")
+
+    def test_an_error_in_arithmetic_stops_all_lines(self):
+        self.assertEqual(self.output("--shell 'size=$((1 / 0))\necho went on'", expect=1), "")
+
+    def test_a_single_line_keeps_the_signal_of_its_command(self):
+        self.output("""--shell 'sh -c "kill $$" sh {}\n'""", expect=1)
+        self.assertRegex(self.take(self.failed)[1].headers["task-error"], "^signal 15")
+
+    def test_a_long_lived_line_gets_its_slot(self):
+        line = 'while read -r ticket _; do echo slot {slot}; echo "task-done $ticket 0"; done'
+        self.assertEqual(self.output("--stay-open --shell " + shlex.quote(line)), "slot 1\n")
 
     def test_a_long_lived_line_survives_a_failure(self):
         line = 'while read -r ticket _; do false; false | true; echo "task-done $ticket $?"; done'
@@ -101,18 +112,39 @@ class Stdin(PitfallCase):
             self.assertEqual(self.output(command, expect=1), "")
             self.assertEqual(self.output("--stdin " + command), "body")
             self.assertEqual(self.output("--no-stdin " + command), "")
+        self.assertEqual(self.output("--shell ': {/}; cat'", expect=1), "")
+        self.assertIn("add --stdin", self.refusal("--shell 'while read -r row; do job {}; done'"))
         self.output(f"{sys.executable} -c 'import sys; sys.stdin.read()' {{}}", expect=1)
 
     def test_a_read_loop_gets_the_line_of_another_client(self):
         loop = "while IFS= read -r line; do echo got $line; done"
         for command in ("--shell", "sh -c"):
             self.assertEqual(self.output(f"{command} '{loop}'"), "got body\n")
-        for line in (f"set -euo pipefail; cd / || exit;{loop}", f"cat |{loop}", f"({loop}) | cat"):
+        for line in (f"set -euo pipefail; cd / || exit;{loop}", f"cat |{loop}", f"({loop}) | cat",
+                     loop.replace("IFS=", 'IFS=";"'), "read -r line; echo got $line"):
             self.assertEqual(self.output(f"--shell '{line}'"), "got body\n")
         self.assertEqual(self.output(f"--shell '{loop} </dev/null; wc -c'"), "4\n")
         self.assertEqual(self.output(f"--no-final-newline --shell '{loop}'"), "")
         self.assertEqual(self.output(f"--shell 'wc -c | {loop}'"), "got 4\n")
         self.assertEqual(self.output("--shell 'while read -d , a; do :; done; printf %s \"$a\" | wc -c'"), "4\n")
+
+    def test_a_batch_that_is_read_in_part_runs_task_by_task(self):
+        for line, expected in (("read -r a; echo $a", "a\na\nb\n"), ("cat", "a\nb\n"), ("echo none", "none\n")):
+            self.given("a", "b")
+            self.assertEqual(self.worker(f"--batch 2 --batch-wait 1m --max-tasks 2 --shell '{line}'")[0], expected)
+
+    def test_a_file_on_the_stdin_of_the_worker_is_refused(self):
+        path = self.home / "input"
+        for text, offset, expect in (("a\n", 0, 64), ("a\nb\n", 2, 0), ("", 0, 0)):
+            path.write_text(text)
+            self.given("a")
+            with path.open("rb", buffering=0) as file:
+                file.seek(offset)
+                _, err = self.taskwire("worker", "--once", self.queue, "true", input=None, stdin=file, expect=expect)
+            self.assertEqual("</dev/null" in err, expect == 64)
+        path.write_text("once = true\n")
+        with path.open("rb") as file:
+            self.taskwire("worker", "--config", "/dev/stdin", self.queue, "true", input=None, stdin=file)
 
     def test_other_placeholders_leave_it_there(self):
         self.assertEqual(self.output("--fields sh -c cat sh {.a} {id} {slot}", '{"a":1}'), '{"a":1}')
@@ -142,25 +174,17 @@ class Stdin(PitfallCase):
 class Placeholders(PitfallCase):
     BODY = "a  b; touch 'ran' $(touch ran)"
 
-    def test_a_body_in_a_shell_line_is_refused_with_a_line_that_works(self):
-        for line, out in (("sh -c 'echo {}'", "%s\n"), ("""env bash -eo pipefail -c 'echo "<{}>"'""", "<%s>\n"),
-                          ("""sh -c -- "echo '<{}>' $1" name first""", "<%s> first\n"),
-                          ("--shell 'echo {}; echo {attempt} {slot}'", "%s\n1 1\n"), ("--shell 'cat {file}'", "%s")):
-            with self.subTest(line):
-                self.assertEqual(self.output(self.correction(line), self.BODY), out % self.BODY)
+    def test_a_body_in_the_line_of_sh_is_refused_in_favour_of_shell(self):
+        for line in ("sh -c 'echo {}'", """env bash -eo pipefail -c 'echo "<{/}>"'""", "--fields sh -c 'echo {.a}'"):
+            self.assertIn("worker: give the line to --shell", self.refusal(line))
+        self.assertEqual(self.output("--shell 'echo {} {attempt} {slot}; cat {file}'", self.BODY),
+                         f"{self.BODY} 1 1\n{self.BODY}")
+        self.assertEqual(self.output("--fields --shell 'echo {.a.b c}'", '{"a": {"b c": "c;  d"}}'), "c;  d\n")
         self.assertFalse((self.home / "ran").exists())
 
-    def test_the_corrected_line_leaves_the_body_on_stdin(self):
-        self.assertEqual(self.output(self.correction("--shell 'tee {}.txt'")), "body")
-
-    def test_a_line_is_not_rewritten_where_that_could_change_its_meaning(self):
-        for line in ("find {} -exec rm -r {} +", "ls {} | xargs -I{} echo {}", 'echo "$(basename {})"', "jq '{}' {}"):
-            self.assertEqual(shlex.split(self.correction("--shell " + shlex.quote(line))),
-                             ["--shell", 'body=$(cat /dev/stdin); … "${body}" …'])
-            self.assertRegex(self.refusal("sh -c " + shlex.quote(line)), "-I @@.* as in sh -c 'job")
-
     def test_a_body_that_would_go_astray_is_refused(self):
-        self.assertEqual(self.output(self.correction("sh -c 'echo $1' {}")), "body\n")
+        self.assertIn("write sh -c LINE sh {}", self.refusal("sh -c 'echo $1' {}"))
+        self.assertIn("-I @@", self.refusal("parallel mv {} {.}"))
         self.assertIn("-I @@", self.refusal("find {} -exec wc -l {} +"))
         for line in ("cp /dev/stdin out.{}", "curl --data-binary @- site/{}", "curl site/{} -F 'file=<-'",
                      "curl -sT - site/{}", "curl --upload-file . site/{}"):
@@ -168,16 +192,11 @@ class Placeholders(PitfallCase):
         self.assert_accepted("sh -c 'echo $0' {}", "-I @@ find @@ -exec wc -l {} +", "find {} -delete",
                              "--stdin cp /dev/stdin out.{}", "jj log -r @- {}", "curl -T {} -o - site")
 
-    def test_so_is_a_field(self):
-        for options, line in (("--fields", "sh -c 'echo {.a.b}'"), ("", "--shell 'echo {.a.b}'")):
-            corrected = self.correction(f"{options} {line}")
-            self.assertEqual(self.output(f"{options} {corrected}", '{"a": {"b": "c;  d"}}'), "c;  d\n")
-
-    def test_so_are_the_placeholders_of_gnu_parallel(self):
-        corrected = self.correction("--shell 'echo {.} {/} {//} {/.} {%}'")
-        self.assertEqual(self.output(corrected, "a b/c.txt"), "a b/c c.txt a b c 1\n")
-        for each in ("{.}", "{/}", "{//}", "{/.}", "{#}", "{%}"):
-            self.assertIn(f"GNU parallel's {each}", self.refusal(f"mv {{}} {each}.bak"))
+    def test_a_value_does_not_run_in_arithmetic(self):
+        line = "--fields --shell 'echo $((TASK_FIELD_N * 2))'"
+        self.assertEqual(self.output(line, '{"n": 3}'), "6\n")
+        self.output(line, '{"n": "a[$(touch ran)]"}', expect=1)
+        self.assertFalse((self.home / "ran").exists())
 
     def test_task_text_must_not_become_code(self):
         for each in ("-I % bash -lc 'echo %'", "sh -c 'a;{}'", "flock lock -c 'gzip {}'", "-I {} sh -c 'echo {}'",
@@ -189,18 +208,20 @@ class Placeholders(PitfallCase):
     def test_nor_must_it_become_the_code_of_another_program(self):
         for each in ("ssh host gzip {}", "--fields sudo ssh -p 22 {.host} -t 'gzip {.path}'", "perl -lane 'print {}'",
                      "perl -Mstrict -e 'my $a = {};'", "/usr/bin/ruby -e 'puts({})'", "awk -F , '/{}/' log",
-                     "node -p 'f({})'", "php -r 'f({});'", "python3 -uc 'f({})'"):
+                     "node -p 'f({})'", "php -r 'f({});'", "python3 -uc 'f({})'",
+                     "stdbuf -oL python3.11 -c 'f({.})'", "node --eval 'f({})'", "perl -le'print {}'"):
             self.assertIn("could inject code", self.refusal(each), each)
         self.assert_accepted("ssh -i key {} uptime", "ssh host 'cat >{id}'", "-I {} ssh host gzip {}", "perl -e {}",
                              "perl -ne print in/{}", "perl job.pl -e a{}", "awk -v name={} 1 in/{}", "awk -f job in/{}",
-                             "timeout 5 rsync -e ssh -a {} host:{}", "grep ssh in/{} out/{}")
+                             "timeout 5 rsync -e ssh -a {} host:{}", "grep ssh in/{}")
 
     def test_one_that_would_not_be_replaced_is_refused(self):
-        for each in ("--shell 'gzip >{id}.gz'", "-I % --shell 'gzip %'", "--stay-open --shell 'job {}'",
-                     "--shell 'xargs echo {}'", """--shell "jq '.a = \\"{}\\"'" """):
-            self.assertIn("not replaced in --shell", self.refusal(each), each)
+        self.assertIn("in double quotes", self.refusal("""--shell "gzip '{}'" """))
+        self.assertIn("--stay-open", self.refusal("--stay-open --shell 'job {id}'"))
+        self.assertIn("--batch", self.refusal("--batch 2 --shell 'job {/}'"))
+        self.assertIn("GNU parallel's {#}", self.refusal("mv {} {#}.bak"))
         for each in ("echo 'to {.name}'", "--shell 'echo $TASK_FIELD_NAME'", "sh -c 'echo $TASK_FIELD_NAME'"):
-            self.assertIn("needs --fields", self.refusal(each), each)
+            self.assertIn("add --fields", self.refusal(each), each)
 
     def test_other_braces_are_text(self):
         self.assert_accepted("--shell 'echo ${id} ${file} ${#} {{.}} {{.Name}} {{id}} {a} ${TASK_FIELD_A:-}'",
@@ -215,7 +236,7 @@ class Placeholders(PitfallCase):
         (self.home / "--help").touch()
         self.given("--help")
         self.worker("--once gzip {}", expect=1)
-        self.assertRegex(self.take(self.failed)[1].headers["task-error"], r"^unfit .* write -- \{\}")
+        self.assertRegex(self.take(self.failed)[1].headers["task-error"], "^unfit .* -- before the first operand")
         self.output("gzip -- {}", "--help")
         self.assertTrue((self.home / "--help.gz").exists())
 

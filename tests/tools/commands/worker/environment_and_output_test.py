@@ -80,7 +80,7 @@ class Lines(WorkerCase):
     def test_half_a_line_holds_nobody_up(self):
         gate = Gate(self.folder.name)
         self.given(b"long")
-        process = self.start("-j", "2", "--exit-when-empty", self.queue, "--shell",
+        process = self.start("-j", "2", "--exit-when-empty", "--no-final-newline", self.queue, "--shell",
                              f'read kind || {{ printf "%070000d" 1; {gate.shell()}; }}; echo $kind')
         gate.await_begun()
         self.publish(b"short\n")

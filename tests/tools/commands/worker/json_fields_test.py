@@ -31,7 +31,7 @@ class Fields(ResultCase):
         self.assertEqual(self.work("--once", "--fields", self.queue, *command, env=env)[0], b"1 unset\n")
 
     def test_what_makes_no_sense_is_refused(self):
-        for arguments, text in ((["--fields", "--shell", "echo {.a b}"], '"${TASK_FIELD_A_B}"'),
+        for arguments, text in ((["--fields", "--shell", "echo '{.a b}'"], "double quotes"),
                                 (["--fields", "env", "bash", "-ec", "echo {.a}"], "could inject code"),
                                 (["--fields", "--stay-open", "cat"], "--stay-open"), (["--reply"], "needs a COMMAND"),
                                 (["--then", "q", "--batch", "2", "cat"], "--batch"),

@@ -1,5 +1,6 @@
 #include <common/cli/hide_urls.hpp>
 #include <common/cli/shared_options.hpp>
+#include <common/cli/takes.hpp>
 
 #include <doctest/doctest.h>
 
@@ -59,7 +60,15 @@ std::string listed(std::vector<std::string> arguments) {
     std::vector<char*> pointers;
     for (std::string& each : arguments)
         pointers.push_back(each.data());
-    hide_urls(pointers);
+    shared_options options;
+    bool keeps_order = false;
+    std::string text;
+    command_table table{.groups = {{"Options",
+                                    {{"-k,--keep-order", takes::nothing(keeps_order), ""},
+                                     {"-H,--header", takes::text("K=V", text), ""},
+                                     {"--mirror", takes::text("URL", text), ""}}}}};
+    add_shared_options(table, options, {});
+    hide_urls(pointers, table);
     std::string all;
     for (const char* each : pointers)
         all += std::string(each) + " ";
@@ -96,4 +105,9 @@ TEST_CASE("a list of processes still shows the host, and all other arguments") {
           "-qu amqp://app:***@mq1/v mails -H u=1 ");
     CHECK(listed({"--url=amqp://app:secret@mq1/v", "--url-file", "f", "--urls=x", "", "-", "-u"}) ==
           "--url=amqp://app:***@mq1/v --url-file f --urls=x  - -u ");
+}
+
+TEST_CASE("the table of options says which arguments are URLs") {
+    CHECK(listed({"-ku", "amqp://app:secret@mq1", "--mirror", "amqp://app:secret@mq2", "-Hu=1"}) ==
+          "-ku amqp://app:***@mq1 --mirror amqp://app:***@mq2 -Hu=1 ");
 }

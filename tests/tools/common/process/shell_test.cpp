@@ -2,7 +2,6 @@
 
 #include <doctest/doctest.h>
 
-#include <cstddef>
 #include <string>
 #include <vector>
 
@@ -23,18 +22,6 @@ TEST_SUITE("shell") {
         CHECK(shell_candidates(true).back() ==
               command_words{"/bin/sh", "-e", "-o", "pipefail", "-c"});
         CHECK(shell_candidates(false).back() == command_words{"/bin/sh", "-c"});
-    }
-
-    TEST_CASE("a shell's line is its first operand, if -c is among its options") {
-        using positions = std::vector<std::size_t>;
-        CHECK(find_shell_lines({"sh", "-c", "a", "sh", "-c", "b"}) == positions{2});
-        CHECK(find_shell_lines({"env", "/bin/bash", "--norc", "-lc", "--", "a"}) == positions{5});
-        CHECK(find_shell_lines({"bash", "-eo", "pipefail", "+O", "x", "-c", "a"}) == positions{6});
-        CHECK(find_shell_lines({"bash", "--rcfile", "x", "-c", "-e", "a"}) == positions{5});
-        CHECK(find_shell_lines({"sh", "-c", "a", "sh", "zsh", "-c", "b"}) == positions{2, 6});
-        CHECK(find_shell_lines({"sh", "script", "-c", "a"}).empty());
-        CHECK(find_shell_lines({"sh", "-c"}).empty());
-        CHECK(find_shell_lines({"ssh", "-c", "a"}).empty());
     }
 }
 

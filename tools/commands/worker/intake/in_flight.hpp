@@ -37,6 +37,8 @@ class in_flight {
         bytes_ += next.message->size();
         deliveries_.push_back(std::move(next));
     }
+    /// Null if the delivery is unknown.
+    held_delivery* find(scheduling::delivery_number number);
     /// *Errors*: throws std::out_of_range.
     held_delivery& at(scheduling::delivery_number number);
     /// Does nothing if the delivery is unknown.
@@ -58,8 +60,6 @@ class in_flight {
     std::vector<closed_channel> take_closed_channels();
 
   private:
-    held_delivery* find(scheduling::delivery_number number);
-
     std::deque<held_delivery> deliveries_; // a forgotten entry stays as a gap, without a message
     std::size_t gap_count_ = 0;
     std::size_t bytes_ = 0;

@@ -1,6 +1,5 @@
 #include <commands/worker/options/child_options.hpp>
 
-#include <commands/worker/runners/substitution.hpp>
 #include <common/cli/takes.hpp>
 #include <common/units/size.hpp>
 
@@ -28,18 +27,21 @@ option_group child_options(worker_options& out) {
               "Keep COMMAND running, and send it tasks as lines",
               "The worker starts one child for each of --jobs. The child reads `TICKET BODY` from "
               "stdin, and answers with `task-done TICKET STATUS [MESSAGE]` on stdout. STATUS means "
-              "the same as an exit status. USR2 replaces the children between tasks."},
-             {"--start-timeout", takes::time(out.start_timeout),
+              "the same as an exit status. USR2 replaces the children between tasks.",
+              traits::distinctive},
+             {"--start-timeout",
+              takes::time(out.start_timeout),
               "How long a child may take to read a request",
-              "--timeout starts only once it has done so. 0 means no limit. If you give a TIME, a "
-              "new child also has that long to start before --timeout counts for its first task. "
-              "Use this behind ssh or docker, which read the request early."},
+              "--timeout starts only once the child has read it. 0 means no limit. "
+              "Give this option behind ssh or docker, which read the request early.",
+              {.if_given = "a new child also has that long before --timeout counts"}},
              {"--child-max-tasks", takes::number(out.child_task_count_max),
-              "Replace a child after N tasks"},
+              "Replace a child after N tasks", "", traits::distinctive},
              {"--child-max-memory", takes::parsed("SIZE", out.child_size_max, parse_child_size),
               "Replace a child that uses more than SIZE after a task",
               "This is the resident memory of the child and its own child processes. Memory that "
-              "they share counts once."}}};
+              "they share counts once.",
+              traits::distinctive}}};
 }
 
 void check_child_options(const command_line& line, const worker_options& options) {
@@ -62,10 +64,11 @@ void check_child_options(const command_line& line, const worker_options& options
     if (options.final_newline)
         throw usage_error("--final-newline cannot be combined with --stay-open, whose requests "
                           "already end in a newline");
-    if (const auto found = find_task_placeholder(options.command, options.body_placeholder))
+    if (const placeholder* const found = options.parsed_command.find(
+            [](const placeholder& each) { return each.kind != placeholder_kind::slot; }))
         throw usage_error(std::format("{0} cannot be used with --stay-open: the child reads its "
                                       "tasks from stdin. If {0} is meant for COMMAND, add -I ''",
-                                      *found));
+                                      found->name));
     if (line.given.contains("--prefetch") && options.prefetch_count < options.jobs)
         throw usage_error(std::format("--prefetch includes the running tasks, so it must be at "
                                       "least --jobs ({})",

@@ -1,7 +1,7 @@
 #include <commands/worker/options/command_options.hpp>
 
-#include <commands/worker/options/placeholder_checks.hpp>
-#include <commands/worker/runners/substitution.hpp>
+#include <commands/worker/command/inline_code.hpp>
+#include <commands/worker/command/shell_syntax.hpp>
 #include <common/cli/shell_word.hpp>
 #include <common/encoding/text.hpp>
 #include <common/process/shell.hpp>
@@ -13,14 +13,6 @@
 namespace taskwire::tools::worker {
 
 namespace {
-
-/// Other programs hardly use these names, whereas COMMAND may have its own --timeout or --jobs.
-constexpr std::string_view distinctive_options =
-    " --ack-deadline --batch-wait --child-max-memory --child-max-tasks --exit-when-empty"
-    " --exit-when-idle --fail-codes --failed-queue --final-newline --max-crashes"
-    " --no-final-newline --no-roll-call --on-lost --once --ordinary-queues --pass-url"
-    " --pause-check --reply --share-stderr --shared-burst --shared-jobs --shared-limit"
-    " --shared-rate --stay-open --stop-codes --then ";
 
 [[noreturn]] void refuse_missing_command(const worker_options& options) {
     const std::string& config = options.shared.config;
@@ -34,14 +26,26 @@ constexpr std::string_view distinctive_options =
 }
 
 /// The line of a long-lived child reports failures in its answers, and must survive them.
-void use_shell(const std::string& line, worker_options& options) {
+void use_shell(worker_options& options) {
     options.command = choose_shell(shell_candidates(!options.stays_open));
     if (options.command.empty())
         throw usage_error("--shell needs bash 4.4 or later, or a /bin/sh that has pipefail; "
                           "install bash, or give a COMMAND such as: sh -ec LINE",
                           exit_code::configuration);
-    options.command.push_back(line);
-    options.body_placeholder.clear(); // a body could be code
+    options.command.push_back(shell_script(options.parsed_command.parts.front()));
+}
+
+/// Applies to the LINE of --shell, and to that of `sh -c LINE`.
+void examine_shell_lines(worker_options& options) {
+    const std::vector<std::size_t> positions = find_shell_lines(options.command);
+    for (const std::size_t each : positions)
+        if (!options.stays_open) // a handler gets its tasks only on stdin
+            options.arithmetic =
+                std::max(options.arithmetic, find_arithmetic(options.command[each]));
+    const command_template& command = options.parsed_command;
+    if (!positions.empty())
+        options.reads_lines = reads_stdin_lines(
+            parse_shell_syntax(command.parts[command.is_shell_line ? 0 : positions.front()].text));
 }
 
 /// The words of `text` from the first mention of `program` on.
@@ -87,11 +91,13 @@ void choose_stdin(const raw_options& raw, worker_options& options) {
         return;
     const std::string text = joined(options.command, " ");
     if (raw.wants_no_stdin) {
-        if (options.batch_size && !wants_file(options.command, options.body_placeholder))
+        if (options.batch_size && !options.parsed_command.has_file())
             throw usage_error(
                 "--batch with --no-stdin needs {file}, or the command would not get the bodies");
-    } else if (passes_body(options.command, options.body_placeholder)) {
-        if (text.contains("/dev/stdin") || curl_reads_stdin(text))
+    } else if (options.parsed_command.passes_body()) {
+        const bool reads_own_stdin =
+            options.reads_lines && text.find_first_of("<|") == std::string::npos;
+        if (reads_own_stdin || text.contains("/dev/stdin") || curl_reads_stdin(text))
             throw usage_error("the command's stdin would be empty, because the body is in an "
                               "argument; add --stdin before the command");
         options.input = stdin_source::unreadable;
@@ -115,8 +121,8 @@ void refuse_late_options(const std::vector<std::string>& arguments, const comman
             break; // the remaining options belong to that nested command
         const std::string name = word->substr(0, word->find('='));
         const option* const row = table.find(name);
-        const bool is_late = row != nullptr && !line.typed.contains(name) &&
-                             distinctive_options.contains(' ' + name + ' ');
+        const bool is_late =
+            row != nullptr && row->traits.is_distinctive && !line.typed.contains(name);
         (is_late ? late : command).push_back(*word);
         if (is_late && name == *word && !row->is_flag() && word + 1 < dashes)
             late.push_back(*++word);
@@ -132,27 +138,33 @@ void refuse_late_options(const std::vector<std::string>& arguments, const comman
 
 void complete_command(const raw_options& raw, const command_line& line, worker_options& options) {
     const bool has_shell_line = line.given.contains("--shell");
-    const bool is_replace_given = line.given.contains("--replace");
+    const placeholder_options placeholders{raw.body_name, line.given.contains("--replace"),
+                                           options.reads_fields};
     if (options.command.empty() && !has_shell_line) {
         if (!raw.prints_bodies)
             refuse_missing_command(options);
+        if (options.is_dry_run)
+            throw usage_error("--dry-run needs a COMMAND or --shell; to see the bodies, use "
+                              "taskwire peek");
         warn_if_typed(line, {"--stdin", "--no-stdin"}, "with --to-stdout", options.shared.warnings);
     } else if (raw.prints_bodies && line.typed.contains("--to-stdout")) {
         throw usage_error("--to-stdout prints the bodies instead of running a command; remove it, "
                           "or remove COMMAND or --shell");
     } else if (options.command.empty()) {
-        check_shell_placeholders(raw.shell_line, options, is_replace_given);
-        use_shell(raw.shell_line, options);
+        options.parsed_command = parse_shell_line(raw.shell_line, placeholders);
+        use_shell(options);
     } else if (has_shell_line) {
         throw usage_error(std::format("unexpected argument '{}'; --shell already gives the command",
                                       options.command.front()));
     } else if (options.command.front().empty()) {
         throw usage_error("COMMAND is empty");
     } else {
-        check_command_placeholders(options, is_replace_given);
+        options.parsed_command = parse_command(options.command, placeholders);
     }
+    if (options.reads_fields)
+        options.fields = find_field_use(options.parsed_command, placeholders, raw.wants_stdin);
+    examine_shell_lines(options);
     choose_stdin(raw, options);
-    options.reads_lines = has_read_loop(options.command);
 }
 
 } // namespace taskwire::tools::worker

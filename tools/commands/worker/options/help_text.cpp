@@ -10,7 +10,7 @@ command_help help_text() {
                   "[OPTIONS] --queue NAME[:N]... [-- COMMAND [ARG...]]"},
         .examples = {{"taskwire worker mails ./send-mail", "the body is on stdin"},
                      {"taskwire worker -j 4 urls wget {}", "{} is the body; 4 at once"},
-                     {"taskwire worker logs --shell 'gzip >$TASK_ID'", "use a shell command"},
+                     {"taskwire worker logs --shell 'zcat {} >{.}'", "use a shell line"},
                      {"taskwire worker resize convert {file} -resize 50% /srv/small/{id}.png",
                       "pass the body as a file"},
                      {"taskwire worker urls --shell 'read -r url && wget \"$url\"'",
@@ -31,9 +31,12 @@ command_help help_text() {
              "acknowledged. Otherwise the task is retried with backoff, and moved to QUEUE.failed "
              "after the last attempt. If a worker dies, the broker redelivers its tasks. A task "
              "can therefore run more than once, so make commands idempotent.",
-             "In the arguments of COMMAND, {} is replaced with the body, {file} with the path of a "
-             "file that contains the body, {id} with the message id, {attempt} with the attempt "
-             "number, and {slot} with the slot number. With {} or {file}, the body is not on "
+             "In the arguments of COMMAND and in --shell, {} is replaced with the body, {file} "
+             "with "
+             "the path of a file that contains the body, {id} with the message id, {attempt} with "
+             "the attempt number, and {slot} with the slot number. As in GNU parallel, {.} is the "
+             "body without its extension, {/} its file name, {//} its directory, and {/.} its file "
+             "name without the extension. With the body or {file} among them, the body is not on "
              "stdin. The command also gets variables such as $TASK_ID and $TASK_ATTEMPT, and all "
              "metadata as JSON in $TASK_METADATA. See taskwire(7) for the full list.",
              "The stdout of COMMAND is printed, unless --reply sends it to the producer or --then "
@@ -41,12 +44,13 @@ command_help help_text() {
              "INT, TERM or HUP starts a graceful shutdown: the worker takes no more tasks and "
              "waits for those that are running. A second signal terminates them and returns them "
              "to the queue. A third exits immediately."},
-        .common_options = {"--jobs", "--shell", "--timeout", "--retry", "--reply", "--rate",
+        .common_options = {"--jobs", "--shell", "--dry-run", "--timeout", "--retry", "--reply",
                            "--stay-open", "--exit-when-empty", "--once", "--url"},
         .statuses = {
             {"0", "The worker stopped as requested."},
             {"1", "A task failed permanently under --exit-when-empty, --exit-when-idle, "
-                  "--max-tasks or --once, or the circuit breaker was open."},
+                  "--max-tasks or --once, the circuit breaker was open, or --dry-run found an "
+                  "unfit task."},
             {"64", "The command line or the configuration is invalid."},
             {"69", "The broker or the queue was unavailable for longer than --reconnect, the "
                    "connection has reached channel_max, or --on-cancel stop has taken effect."},

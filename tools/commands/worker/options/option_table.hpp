@@ -11,6 +11,7 @@ namespace taskwire::tools::worker {
 /// Parsed values, not yet checked against each other.
 struct raw_options {
     std::string shell_line;
+    std::string body_name = "{}";
     std::string failed_queue;
     raw_scheduling scheduling;
     bool prints_bodies = false;

@@ -34,24 +34,27 @@ option_group result_options(worker_options& out) {
     return {
         "Fields and results",
         {{"--fields", takes::nothing(out.reads_fields),
-          "Read the body as a JSON object, for {.name} in ARGs",
+          "Read the body as a JSON object, for placeholders such as {.name}",
           "{.a.b} is a nested field, and {.a[0]} an element of an array. Each field is also in "
           "$TASK_FIELD_NAME. A task that lacks a "
           "field fails without a retry."},
          {"--reply", takes::nothing(out.replies), "Send a task's stdout to its reply_to queue",
           "taskwire producer --wait needs this. A task replies once it has succeeded or failed "
           "permanently. Any producer "
-          "can then make the worker write to any queue."},
+          "can then make the worker write to any queue.",
+          traits::distinctive},
          {"--reply-timeout",
           takes::parsed("TIME", out.reply_timeout, parse_reply_timeout,
                         spell_duration(out.reply_timeout.unavailable)),
           "How long tasks wait for an unavailable reply queue",
-          "They keep their slots meanwhile, and then go to the failed queue. TIME also applies to "
-          "a full reply queue, for which the default is 1m. If the caller's timeout passes first, "
-          "the reply is discarded and the task is done."},
+          "They keep their slots meanwhile, and then go to the failed queue. For a full reply "
+          "queue, the default is 1m. If the caller's timeout passes first, "
+          "the reply is discarded and the task is done.",
+          {.is_rare = true, .if_given = "it also applies to a full one"}},
          {"--then", takes::text("QUEUE", out.next_queue),
           "Publish each line of stdout as a task to QUEUE",
-          "This happens only if the command succeeds, and before its task is acknowledged."},
+          "This happens only if the command succeeds, and before its task is acknowledged.",
+          traits::distinctive},
          {"--then-format",
           takes::one_of("HOW", out.next_format,
                         {{"lines", lines}, {"null", null}, {"whole", whole}, {"jsonl", jsonl}}),
@@ -59,7 +62,7 @@ option_group result_options(worker_options& out) {
           "HOW is lines, null, whole or jsonl, like the producer's options of those names."},
          {"--max-output",
           takes::parsed("SIZE", out.output_size_max, parse_size, spell_size(out.output_size_max)),
-          "Fail a task that prints more for --reply or --then"}}};
+          "Fail a task that prints more for --reply or --then", "", traits::rare}}};
 }
 
 void check_result_options(const command_line& line, const worker_options& options) {

@@ -1,6 +1,5 @@
 #include <commands/worker/options/scheduling_options.hpp>
 
-#include <commands/worker/runners/substitution.hpp>
 #include <common/cli/option_value.hpp>
 #include <common/cli/takes.hpp>
 #include <common/encoding/text.hpp>
@@ -111,16 +110,13 @@ void refuse_weight_after_comma(const std::vector<std::string>& items) {
 void check_batch(const worker_options& options) {
     if (!options.runs_commands())
         throw usage_error("--batch needs a COMMAND");
-    if (options.body_placeholder.empty())
-        return;
-    for (const std::string& argument : options.command) {
-        for (const std::string& each : {options.body_placeholder, std::string("{id}")})
-            if (has_placeholder(argument, each))
-                throw usage_error(
-                    std::format("{0} cannot be used with --batch: the bodies are on stdin, or in "
-                                "{{file}}. If {0} is meant for COMMAND, add -I ''",
-                                each));
-    }
+    if (const placeholder* const found = options.parsed_command.find([](const placeholder& each) {
+            return each.is_body_text() || each.kind == placeholder_kind::id;
+        }))
+        throw usage_error(
+            std::format("{0} cannot be used with --batch: the bodies are on stdin, or in "
+                        "{{file}}. If {0} is meant for COMMAND, add -I ''",
+                        found->name));
 }
 
 scheduling::permit_limit plan_shared_rate(const typed_rate& rate, std::uint64_t burst,
@@ -202,47 +198,55 @@ option_group scheduling_options(worker_options& out, raw_scheduling& raw) {
           "which default to 1. Without --strict, --jobs defaults to the sum of the weights."},
          {"--instance", takes::text("NAME", raw.instance),
           "The %i of a systemd unit, as the default queue",
-          "\\xNN escapes are decoded, and --drain-timeout defaults to 60s."},
+          "\\xNN escapes are decoded, and --drain-timeout defaults to 60s.", traits::rare},
          {"--strict", takes::nothing(out.is_strict), "Serve the queues in strict priority order",
           "A queue is served only while all queues listed before it are empty."},
          {"--poll", takes::nothing(out.always_polls),
           "Poll for tasks instead of waiting with a consumer",
           "The worker then holds no task of an ordinary queue while a batch fills, so workers with "
           "a long --batch-wait can share it. A task can wait 250ms for an idle worker, and a "
-          "federated queue gets no tasks from its upstream."},
+          "federated queue gets no tasks from its upstream.",
+          traits::rare},
          {"--ordinary-queues", takes::nothing(out.assumes_ordinary_queues),
           "Treat queues with unreadable properties as ordinary",
           "An ordinary queue is not auto-delete, does not expire, and has no single active "
           "consumer. A worker without the configure permission cannot check that, so by default it "
           "keeps a consumer during a pause, which holds a task. With this option, the broker can "
-          "delete a queue that is not ordinary."},
+          "delete a queue that is not ordinary.",
+          traits::distinctive_and_rare},
          {"--rate", takes::parsed("N/TIME", out.rate.interval, parse_rate),
           "Limit how often tasks start, such as 10/s or 30/m",
           "The limit applies to this worker alone. The other tasks stay in the queue."},
          {"--burst", takes::number(raw.burst, {1, 65'535}),
           "Number of tasks that may start at once under --rate",
-          "The default is what the rate allows in 100ms, and at least 1."},
+          "The default is what the rate allows in 100ms, and at least 1.", traits::rare},
          {"--shared-jobs", takes::number(raw.shared_jobs, {1, job_count_max}),
           "Run at most N tasks at once, over all workers",
           "Give every worker the same value, up to 1000. --jobs still limits each worker. This is "
           "a throttle, not a lock: the command of a frozen or disconnected worker can overlap with "
-          "another. With a limit of 1, --on-lost defaults to kill."},
+          "another. With a limit of 1, --on-lost defaults to kill.",
+          traits::distinctive},
          {"--shared-rate", takes::parsed("N/TIME", raw.shared_rate, read_shared_rate),
           "Limit how often tasks start, over all workers",
-          "Give every worker the same value, from 1/d to 1000/s. Retries count as starts."},
+          "Give every worker the same value, from 1/d to 1000/s. Retries count as starts.",
+          traits::distinctive},
          {"--shared-burst", takes::number(raw.shared_burst, {1, shared_burst_max}),
           "Let N tasks start at once under --shared-rate",
           "The rate still holds over its TIME: 1000/h with a burst of 100 allows 100 starts in any "
           "6 minutes. Choose a divisor of the rate's number, and give every worker the same value. "
-          "By default, starts are evenly spaced."},
+          "By default, starts are evenly spaced.",
+          traits::distinctive_and_rare},
          {"--shared-limit", takes::text("NAME", out.limit_name),
           "Share these limits among several queues",
-          "Workers with the same NAME count together. The default is the name of the queue."},
+          "Workers with the same NAME count together. The default is the name of the queue.",
+          traits::distinctive},
          {"--batch", takes::number(out.batch_size, {1, 10'000}),
           "Give one command up to N bodies, one per line of stdin",
-          "If the command fails, each task of the batch is run again on its own."},
+          "If the command fails, or stops in the middle of its stdin, each task of the batch is "
+          "run "
+          "again on its own."},
          {"--batch-wait", takes::time(out.batch_wait), "How long to wait for a batch to fill",
-          "The limit is half of --ack-deadline."}}};
+          "The limit is half of --ack-deadline.", traits::distinctive}}};
 }
 
 void read_operands(const std::vector<std::string>& arguments, const command_line& line,

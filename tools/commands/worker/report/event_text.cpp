@@ -19,6 +19,7 @@ namespace {
 using kind = scheduling::event_kind;
 
 constexpr std::size_t named_task_count_max = 5;
+constexpr std::size_t shown_body_size_max = 60;
 
 std::string name_of(int signal) {
     const char* const name = ::sigabbrev_np(signal);
@@ -33,8 +34,11 @@ std::string about_task(const scheduling::task_event& what) {
     return what.task_id.empty() ? what.error : std::format("task {}: {}", what.task_id, what.error);
 }
 
-std::string about_failure(const scheduling::task_event& what) {
-    return std::format("task {} failed: {}", what.task_id, what.error);
+std::string about_failure(const scheduling::task_event& event, const event_context& context) {
+    const std::string_view start = shortened(context.body, shown_body_size_max);
+    const std::string body =
+        start.empty() ? "" : std::format(" ({:?}{})", start, start == context.body ? "" : "…");
+    return std::format("task {}{} failed: {}", event.task_id, body, event.error);
 }
 
 event_line describe_long_run(const scheduling::task_event& what, const event_context& where) {
@@ -83,17 +87,18 @@ event_line describe(const scheduling::task_event& what, const event_context& whe
         return {detail, std::format("task {} is not due; it waits for {}", what.task_id,
                                     format_duration(what.time))};
     case kind::retried:
-        return {warning, std::format("{}; attempt {} in {}", about_failure(what), what.count,
+        return {warning, std::format("{}; attempt {} in {}", about_failure(what, where), what.count,
                                      format_duration(what.time))};
     case kind::kept:
-        return {error, std::format("{}; moved to {}", about_failure(what), where.failed_queue)};
+        return {error,
+                std::format("{}; moved to {}", about_failure(what, where), where.failed_queue)};
     case kind::batch_failed:
         return {warning, std::format("a batch of {} tasks failed: {}; running them one by one",
                                      what.count, what.error)};
     case kind::dropped:
-        return {error, about_failure(what) + "; dropped"};
+        return {error, about_failure(what, where) + "; dropped"};
     case kind::not_kept:
-        return {warning, about_failure(what) +
+        return {warning, about_failure(what, where) +
                              "; it could not be moved to another queue, so it is requeued"};
     case kind::runs_lost:
         return {detail,

@@ -24,6 +24,7 @@ struct event_context {
     std::string_view failed_queue;
     std::chrono::milliseconds ack_deadline{0};
     std::string_view queue = {}; // "" if the worker has only one
+    std::string_view body = {};  // of the task; "" unless the line goes to a terminal
 };
 
 /// The line that tells people of an event.

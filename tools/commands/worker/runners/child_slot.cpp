@@ -1,7 +1,7 @@
 #include <commands/worker/runners/child_slot.hpp>
 
 #include <commands/worker/runners/child_protocol.hpp>
-#include <commands/worker/runners/substitution.hpp>
+#include <commands/worker/runners/task_command.hpp>
 #include <commands/worker/runners/task_environment.hpp>
 #include <commands/worker/runners/verdict.hpp>
 #include <common/process/descendants.hpp>
@@ -35,8 +35,6 @@ constexpr int size_check_cost_factor = 20;
 /// The worker warns after this many consecutive checks, over some seconds, have found a child
 /// reading stdin. It only warns, because the child may still be working.
 constexpr unsigned suspicious_reading_count = 4;
-/// A child that is never seen waiting for input gets its first request after this long.
-constexpr std::chrono::milliseconds first_request_delay_max{10'000};
 constexpr std::size_t kept_request_size_max = std::size_t{1} << 20U;
 
 scheduling::child_limits limits_of(const worker_options& options) {
@@ -152,8 +150,6 @@ void child_slot::execute(child_action::spawn /*request*/) {
 child_spec child_slot::make_spec() {
     const worker_options& options = context_.options;
     child_spec spec;
-    if (auto argv = substitute(options.command, options.body_placeholder, {.slot = number_ + 1}))
-        spec.argv = *std::move(argv);
     std::vector<std::string> variables =
         slot_environment(number_ + 1, options.queues.size() == 1 ? options.queues.front().name : "",
                          options.timeout);
@@ -163,7 +159,11 @@ child_spec child_slot::make_spec() {
     if ((options.replies || !options.next_queue.empty()) &&
         std::getenv("PYTHONUNBUFFERED") == nullptr)
         variables.emplace_back("PYTHONUNBUFFERED=1");
-    spec.environment = child_environment(environ, variables);
+    task_command command = make_task_command(options, {.slot = std::to_string(number_ + 1)},
+                                             child_environment(environ, variables))
+                               .value(); // only the text of a task can be unfit
+    spec.argv = std::move(command.argv);
+    spec.environment = std::move(command.environment);
     spec.input = &input_;
     spec.kill_after = options.kill_after;
     spec.family = context_.family;
@@ -186,10 +186,11 @@ child_spec child_slot::make_spec() {
     return spec;
 }
 
+/// A child that is never seen waiting for input gets its first request after half of its time to
+/// start.
 bool child_slot::is_still_starting() {
     const auto timeout = context_.options.start_timeout;
-    const auto delay_max = timeout.count() > 0 ? std::min(timeout / 2, first_request_delay_max)
-                                               : first_request_delay_max;
+    const auto delay_max = (timeout.count() > 0 ? timeout : start_timeout_default) / 2;
     return clock::now() < spawned_at_ + delay_max &&
            !may_await_pipe(child_.pid(), input_.descriptor());
 }

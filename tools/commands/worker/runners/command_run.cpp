@@ -2,14 +2,13 @@
 
 #include <commands/worker/runners/child_protocol.hpp>
 #include <commands/worker/runners/metadata.hpp>
-#include <commands/worker/runners/substitution.hpp>
+#include <commands/worker/runners/task_command.hpp>
 #include <commands/worker/runners/task_environment.hpp>
 #include <commands/worker/runners/verdict.hpp>
 #include <common/process/descendants.hpp>
 #include <common/process/environment.hpp>
-#include <common/task_format/task_parser.hpp>
-#include <queues/broker/file_name.hpp>
 
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -19,16 +18,6 @@
 #include <vector>
 
 namespace taskwire::tools::worker {
-
-namespace {
-
-/// Returns the newline that follows the body, or "". A batch has its own terminators.
-std::string_view end_of_body(const delivery& task, const worker_options& options, bool as_line) {
-    const bool needs_newline = (as_line || options.final_newline) && !options.batch_size;
-    return needs_newline && !task.body().ends_with('\n') ? "\n" : "";
-}
-
-} // namespace
 
 task_info command_run::info_of(const held_delivery& task, const run_request& request) const {
     const worker_options& options = context_.options;
@@ -44,68 +33,61 @@ task_info command_run::info_of(const held_delivery& task, const run_request& req
 
 /// Returns the input of a batch, and adds the metadata of all but its first task.
 std::string command_run::join_batch(const run_request& request, std::string& metadata) const {
-    const char terminator = context_.options.terminator();
     std::string input;
-    for (const held_delivery* each : request.tasks) {
-        input += each->message->body();
-        if (!each->message->body().ends_with(terminator))
-            input += terminator;
-    }
+    for (const held_delivery* each : request.tasks)
+        append_to_batch(input, *each->message, context_.options);
     for (const held_delivery* each : request.tasks.subspan(1))
         metadata += metadata_json(info_of(*each, request));
     return input;
 }
 
-std::vector<std::string> command_run::variables_for(std::string_view metadata) {
+std::vector<std::string> command_run::environment_for(const run_request& request,
+                                                      std::string_view metadata) {
+    const worker_options& options = context_.options;
     std::vector<std::string> variables = task_environment(info_, [this](std::string_view text) {
         context_.log.warning_once("header variables", text);
     });
     if (const system_failure why =
-            add_metadata_variables(metadata, context_.options.batch_size.has_value(),
+            add_metadata_variables(metadata, options.batch_size.has_value(),
                                    context_.family->file_prefix(), metadata_file_, variables)) {
         context_.log.warning_once(std::format(
             "cannot write $TASK_METADATA_FILE: {}: {}; set $TMPDIR, or read descriptor 3", why.call,
             std::generic_category().message(why.error)));
     }
-    return variables;
+    if (options.batch_size)
+        variables.push_back("TASK_BATCH_SIZE=" + std::to_string(request.tasks.size()));
+    if (options.passed_url)
+        variables.push_back("AMQP_URL=" + *options.passed_url);
+    return child_environment(environ, variables);
 }
 
 /// Returns the result of the run if it cannot start.
-std::optional<scheduling::run_result> command_run::make_arguments(const delivery& task,
-                                                                  child_spec& spec) {
+std::optional<scheduling::run_result> command_run::make_command(const run_request& request,
+                                                                child_spec& spec) {
     const worker_options& options = context_.options;
-    const auto unfit = [](std::string error) {
-        return scheduling::run_result{.status = scheduling::run_status::failed,
-                                      .error = std::move(error),
-                                      .exit_status = status_not_executable,
-                                      .may_succeed = false};
-    };
-    if (options.reads_fields) {
-        const auto warn = [this](const std::string& text) {
-            context_.log.warning_once("field variables", text);
-        };
-        auto fields =
-            read_fields(task.body(), options.command, !options.body_placeholder.empty(), warn);
-        if (!fields)
-            return unfit("unfit for --fields: " + fields.error());
-        fields_ = *std::move(fields);
-    }
-    if (wants_file(options.command, options.body_placeholder)) {
-        if (const system_failure why = file_.write(context_.family->file_prefix(), spec.body,
-                                                   end_of_body(task, options, false))) {
+    const delivery& task = *request.tasks.front()->message;
+    if (options.parsed_command.has_file()) {
+        if (const system_failure failure = file_.write(context_.family->file_prefix(), spec.body,
+                                                       end_of_file(task, options))) {
             return to_run_result({.how = ending::could_not_start,
-                                  .error = why.error,
-                                  .failed_call = std::string(why.call)},
+                                  .error = failure.error,
+                                  .failed_call = std::string(failure.call)},
                                  options.stop_codes);
         }
     }
-    const std::string id = file_name_of(info_.id);
-    const placeholder_values values{task.body(),   file_.path(), id,
-                                    info_.attempt, info_.slot,   fields_.placeholders};
-    auto argv = substitute(options.command, options.body_placeholder, values);
-    if (!argv)
-        return unfit("unfit as an argument: " + argv.error());
-    spec.argv = *std::move(argv);
+    auto command =
+        make_task_command(options, values_of(info_, task.body(), file_.path()),
+                          environment_for(request, spec.metadata), [this](const std::string& text) {
+                              context_.log.warning_once("field variables", text);
+                          });
+    if (!command) {
+        return scheduling::run_result{.status = scheduling::run_status::failed,
+                                      .error = command.error(),
+                                      .exit_status = status_not_executable,
+                                      .may_succeed = false};
+    }
+    spec.argv = std::move(command->argv);
+    spec.environment = std::move(command->environment);
     return std::nullopt;
 }
 
@@ -123,20 +105,13 @@ void command_run::start(const run_request& request) {
     child_spec spec;
     spec.body = options.batch_size ? batch : task.body();
     may_echo_answer_ = ends_with_answer(spec.body);
-    const bool as_line = (is_line(task) || options.reads_lines) && !options.keeps_exact_body;
-    spec.body_end = end_of_body(task, options, as_line);
-    if (const auto failure = make_arguments(task, spec))
-        return on_end_(*failure);
-    std::vector<std::string> variables = variables_for(metadata);
-    if (options.batch_size)
-        variables.push_back("TASK_BATCH_SIZE=" + std::to_string(request.tasks.size()));
-    if (options.passed_url)
-        variables.push_back("AMQP_URL=" + *options.passed_url);
-    spec.environment = child_environment(environ, variables);
-    if (options.reads_fields)
-        set_field_variables(fields_, spec.environment);
-    spec.source = options.input;
+    spec.body_end = end_of_input(task, options);
     spec.metadata = metadata;
+    if (const auto failure = make_command(request, spec))
+        return on_end_(*failure);
+    spec.source = options.input;
+    if (request.tasks.size() > 1)
+        spec.input_copy = &batch_input_;
     spec.timeout = options.timeout;
     spec.kill_after = options.kill_after;
     if (output_capture::is_needed(options, task))
@@ -158,6 +133,15 @@ void command_run::terminate() {
         on_end_({});
 }
 
+/// A command that has read nothing may have opened /dev/stdin anew, or mapped it.
+bool command_run::has_left_input() const {
+    struct stat input{};
+    if (!batch_input_ || ::fstat(batch_input_.get(), &input) != 0)
+        return false;
+    const off_t offset = ::lseek(batch_input_.get(), 0, SEEK_CUR);
+    return offset > 0 && offset < input.st_size;
+}
+
 void command_run::on_child_end(const child_result& result) {
     context_.watchdog.on_command_end();
     if (result.output_abandoned) {
@@ -168,6 +152,8 @@ void command_run::on_child_end(const child_result& result) {
     scheduling::run_result how = to_run_result(result, context_.options.stop_codes);
     if (is_success(how) && !may_echo_answer_ && ends_with_answer(stdout_tail_.view()))
         how = judge_unrequested_answer(result);
+    if (how.status == scheduling::run_status::done && has_left_input())
+        how = judge_partial_read(result);
     if (captured_ && result.output_abandoned && !has_stdout_ended_)
         captured_->on_left_open();
     if (captured_)

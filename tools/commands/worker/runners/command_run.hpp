@@ -2,9 +2,9 @@
 
 #include <commands/worker/runners/output_capture.hpp>
 #include <commands/worker/runners/runner.hpp>
-#include <commands/worker/runners/task_fields.hpp>
 #include <commands/worker/runners/task_output.hpp>
 #include <commands/worker/task.hpp>
+#include <common/io/unique_fd.hpp>
 #include <common/process/body_file.hpp>
 #include <common/process/child.hpp>
 #include <common/process/output_tail.hpp>
@@ -43,10 +43,12 @@ class command_run : public std::enable_shared_from_this<command_run> {
     std::string_view recent_stderr() const { return stderr_tail_.view(); }
 
   private:
-    std::optional<scheduling::run_result> make_arguments(const delivery& task, child_spec& spec);
-    std::vector<std::string> variables_for(std::string_view metadata);
+    std::optional<scheduling::run_result> make_command(const run_request& request,
+                                                       child_spec& spec);
+    std::vector<std::string> environment_for(const run_request& request, std::string_view metadata);
     void on_child_end(const child_result& result);
     task_info info_of(const held_delivery& task, const run_request& request) const;
+    bool has_left_input() const;
     std::string join_batch(const run_request& request, std::string& metadata) const;
     void open_output(child_spec& spec, const run_label& label);
 
@@ -57,7 +59,7 @@ class command_run : public std::enable_shared_from_this<command_run> {
     body_file metadata_file_;
     body_file file_; // if an argument names it
     std::unique_ptr<task_output> output_;
-    task_fields fields_;
+    unique_fd batch_input_; // shares its offset with the stdin of a batch of several tasks
     std::optional<output_capture> captured_; // its stdout
     output_tail stdout_tail_;
     output_tail stderr_tail_; // with --share-stderr

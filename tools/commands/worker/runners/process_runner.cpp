@@ -1,6 +1,7 @@
 #include <commands/worker/runners/process_runner.hpp>
 
-#include <algorithm>
+#include <commands/worker/runners/task_command.hpp>
+
 #include <string_view>
 #include <utility>
 
@@ -9,12 +10,8 @@ namespace taskwire::tools::worker {
 process_runner::process_runner(runner_context context)
     : context_(std::move(context)), streams_(context_) {}
 
-/// A body fits a batch only if it has no terminator before its last byte. Otherwise the command
-/// could not tell where the next body starts.
 bool process_runner::fits_batch(const delivery& task) const {
-    const std::string_view body = task.body();
-    const std::size_t end = std::min(body.find(context_.options.terminator()), body.size());
-    return !task.headers_fault() && end + 1 >= body.size();
+    return can_join_batch(task, context_.options);
 }
 
 void process_runner::start(const run_request& request) {

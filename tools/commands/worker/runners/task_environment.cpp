@@ -1,5 +1,6 @@
 #include <commands/worker/runners/task_environment.hpp>
 
+#include <commands/worker/command/variables.hpp>
 #include <common/task_format/format.hpp>
 #include <queues/broker/file_name.hpp>
 
@@ -130,20 +131,6 @@ void add_headers(variable_list& list, const task_info& task,
 }
 
 } // namespace
-
-/// Not toupper: the locale must not decide what a variable is called.
-std::string variable_name(std::string_view prefix, std::string_view text) {
-    std::string name(prefix);
-    for (const char c : text) {
-        if (c >= 'a' && c <= 'z') {
-            name += static_cast<char>(c - 'a' + 'A');
-        } else {
-            const bool kept = (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9');
-            name += kept ? c : '_';
-        }
-    }
-    return name;
-}
 
 std::vector<std::string> task_environment(const task_info& task,
                                           const std::function<void(std::string_view)>& warn) {

@@ -9,9 +9,6 @@
 
 namespace taskwire::tools::worker {
 
-/// `prefix`, then `text` in upper case, with _ for all but letters and digits.
-std::string variable_name(std::string_view prefix, std::string_view text);
-
 /// The child's variables about its task, as NAME=value: TASK_ID (see file_name_of), TASK_ATTEMPT
 /// and so on, and TASK_H_<HEADER> for headers with a scalar value (name in upper case, with _ for
 /// all but letters and digits). Absent properties have no variable. Values with NUL and headers

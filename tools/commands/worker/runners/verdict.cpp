@@ -119,6 +119,12 @@ scheduling::run_result to_failure(const child_result& result) {
             .died_of_stop = died_of_stop(result)};
 }
 
+scheduling::run_result judge_partial_read(const child_result& result) {
+    scheduling::run_result failure = to_failure(result);
+    failure.error = "exit status 0 after reading only a part of the batch";
+    return failure;
+}
+
 scheduling::run_result to_run_result(const child_result& result,
                                      const scheduling::exit_statuses& stop_codes) {
     const run_status status = judge(result, stop_codes);

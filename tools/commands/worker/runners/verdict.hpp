@@ -35,6 +35,9 @@ std::optional<scheduling::run_result> check_headers(const delivery& task);
 /// A failed attempt, whatever the exit status.
 scheduling::run_result to_failure(const child_result& result);
 
+/// The result of a batch whose command has succeeded without reading all bodies.
+scheduling::run_result judge_partial_read(const child_result& result);
+
 /// All that the scheduler has to know.
 scheduling::run_result to_run_result(const child_result& result,
                                      const scheduling::exit_statuses& stop_codes);

@@ -311,6 +311,7 @@ void scheduler::emit(const task_name& subject, task_event&& event) {
 }
 
 void scheduler::emit(const task& subject, task_event&& event) {
+    event.task_number = subject.number;
     emit(subject.name(), std::move(event));
 }
 

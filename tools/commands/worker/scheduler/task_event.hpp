@@ -1,5 +1,7 @@
 #pragma once
 
+#include <commands/worker/scheduler/types.hpp>
+
 #include <array>
 #include <chrono>
 #include <cstddef>
@@ -117,6 +119,7 @@ struct task_event {
     std::uint64_t attempt = 0; // 0: unknown
     std::optional<int> exit_status = {};
     std::optional<std::chrono::milliseconds> waited = {}; // since the task became ready
+    std::optional<delivery_number> task_number = {};
 };
 
 } // namespace taskwire::tools::scheduling

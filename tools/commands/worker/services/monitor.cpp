@@ -41,7 +41,8 @@ monitor::monitor(const service_context& context, queue_sampler& samples,
       limits_(limits),
       counts_(clock::now()),
       ticker_(context.executor, context.log),
-      next_report_(context.executor) {
+      next_report_(context.executor),
+      shows_bodies_(!options_.logs_json && ::isatty(STDERR_FILENO) == 1) {
     for (const queue_choice& each : options_.queues)
         metrics_.add_queue(each.name);
     if (const auto& where = options_.health_address) {
@@ -100,9 +101,12 @@ void monitor::on_event(const scheduling::task_event& what) {
     const queue_choice& queue = options_.queues[what.queue.value_or(0)];
     if (options_.runner() == runner_kind::print && is_about_commands(what.kind))
         return;
+    const held_delivery* const task =
+        shows_bodies_ && what.task_number ? context_.intake.find_task(*what.task_number) : nullptr;
     const event_line line =
         describe(what, {queue.failed, options_.ack_deadline,
-                        options_.queues.size() > 1 ? std::string_view(queue.name) : ""});
+                        options_.queues.size() > 1 ? std::string_view(queue.name) : "",
+                        task != nullptr ? task->message->body() : ""});
     if (options_.logs_json) {
         const auto text = event_json(what, line, what.queue ? queue.name : "", say_.verbosity());
         if (!text.empty())

@@ -74,6 +74,7 @@ class monitor : public service {
     status_ticker ticker_;
     std::optional<clock::time_point> stuck_since_;
     asio::steady_timer next_report_;
+    bool shows_bodies_; // only on a terminal: a body can be secret, and other logs are kept
     health::service_phase phase_ = health::service_phase::starting;
     bool is_closed_ = false;
 };

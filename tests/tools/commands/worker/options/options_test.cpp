@@ -148,15 +148,14 @@ TEST_SUITE("worker options") {
     TEST_CASE("a line of shell") {
         const auto options = parse({"q", "--shell", "cat | wc"});
         CHECK(options.command.back() == "cat | wc");
-        CHECK(options.body_placeholder.empty());
         CHECK(complaint({"q", "--shell", "cat", "wc"}) ==
               "unexpected argument 'wc'; --shell already gives the command");
     }
 
     TEST_CASE("the placeholder of the body") {
-        CHECK(parse({"q", "cmd"}).body_placeholder == "{}");
-        CHECK(parse({"-I", "%", "q", "cmd"}).body_placeholder == "%");
-        CHECK(parse({"-I", "", "q", "cmd"}).body_placeholder.empty());
+        CHECK(parse({"q", "cmd", "{}"}).parsed_command.passes_body());
+        CHECK(parse({"-I", "%", "q", "cmd", "%"}).parsed_command.passes_body());
+        CHECK_FALSE(parse({"-I", "", "q", "cmd", "{}"}).parsed_command.passes_body());
         CHECK(parse({"--replace=", "q", "cmd"}).command == words{"cmd"});
     }
 

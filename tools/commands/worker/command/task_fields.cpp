@@ -1,6 +1,6 @@
-#include <commands/worker/runners/task_fields.hpp>
+#include <commands/worker/command/task_fields.hpp>
 
-#include <commands/worker/runners/task_environment.hpp>
+#include <commands/worker/command/variables.hpp>
 #include <common/encoding/text.hpp>
 #include <common/input/json_object.hpp>
 
@@ -8,13 +8,11 @@
 #include <format>
 #include <map>
 #include <optional>
-#include <span>
 
 namespace taskwire::tools::worker {
 
 namespace {
 
-constexpr std::string_view field_prefix = "TASK_FIELD_";
 /// The kernel refuses an argument or a variable of 128 KiB.
 constexpr std::size_t field_size_max = 100 * std::size_t{1024};
 constexpr std::size_t shown_field_name_size = 60;
@@ -82,16 +80,19 @@ std::string check_value(std::string_view name, std::string_view text) {
                                             name.substr(0, shown_field_name_size), problem);
 }
 
-/// Each name in `text` that starts with TASK_FIELD_, as a view into `text`.
-std::vector<std::string_view> find_variables(std::string_view text) {
-    constexpr std::string_view letters =
-        "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_";
-    std::vector<std::string_view> result;
-    for (std::size_t position = text.find(field_prefix); position != std::string_view::npos;
-         position = text.find(field_prefix, position + 1))
-        result.push_back(
-            text.substr(position, text.find_first_not_of(letters, position) - position));
-    return result;
+/// Returns why the command would miss a field that it does not name, or "" if there is none.
+std::string check_unnamed_fields(const json_object& object, const field_use& use) {
+    for (const json_member& each : object.members) {
+        if (std::ranges::contains(use.undotted_names, each.name))
+            return std::format("write {{.{0}}} for the field '{0}'. If {{{0}}} is meant, add -I "
+                               "{{}} for a COMMAND; in a "
+                               "shell line, write $TASK_ID, /dev/stdin or \\{{{0}\\}}",
+                               each.name);
+        if (const std::string fault = check_value(each.name, text_of(each));
+            use.needs_every_variable && !fault.empty())
+            return fault + "; if it does, add --stdin";
+    }
+    return "";
 }
 
 struct field_value {
@@ -139,7 +140,7 @@ field_values map_to_variables(const json_object& object, const std::vector<std::
     for (const json_member& each : object.members)
         add_field(variable_name(field_prefix, each.name), std::string(each.name), each, result);
     for (const std::string& argument : command)
-        for (const std::string_view variable : find_variables(argument))
+        for (const std::string_view variable : find_variables(argument, field_prefix))
             if (!result.contains(variable))
                 add_nested_fields(variable, object, "", result);
     std::erase_if(
@@ -167,7 +168,7 @@ read_variables(const json_object& object, const std::vector<std::string>& comman
     for (const auto& [name, value] : values)
         if (value.fault.empty())
             variables.push_back(std::format("{}={}", name, value.text));
-        else
+        else if (warn)
             warn(std::format("${} is not set: {}", name.substr(0, shown_field_name_size),
                              value.fault));
     return variables;
@@ -176,13 +177,9 @@ read_variables(const json_object& object, const std::vector<std::string>& comman
 } // namespace
 
 std::expected<task_fields, std::string>
-read_fields(std::string_view body, const std::vector<std::string>& command, bool has_placeholders,
+read_fields(std::string_view body, const std::vector<std::string>& command, const field_use& use,
             const std::function<void(const std::string&)>& warn) {
-    std::vector<std::string> names;
-    for (const std::string& argument :
-         std::span(command).subspan(has_placeholders ? 1 : command.size()))
-        for (std::string& each : find_field_placeholders(argument))
-            names.push_back(std::move(each));
+    const std::vector<std::string>& names = use.paths;
     json_object object;
     if (const auto fault = split_fields(body, object)) {
         return std::unexpected(std::format(
@@ -190,6 +187,8 @@ read_fields(std::string_view body, const std::vector<std::string>& command, bool
             names.empty() ? "" : std::format(", so it has no field '{}'", names.front()),
             trimmed(body).starts_with('{') ? std::format(" ({})", fault->text) : ""));
     }
+    if (std::string fault = check_unnamed_fields(object, use); !fault.empty())
+        return std::unexpected(std::move(fault));
     task_fields fields;
     for (const std::string& name : names) {
         std::optional<std::string> text = find_path(object, name);
@@ -212,22 +211,9 @@ void set_field_variables(const task_fields& fields, std::vector<std::string>& en
     environment.insert(environment.end(), fields.variables.begin(), fields.variables.end());
 }
 
-std::vector<std::string> find_field_placeholders(std::string_view text) {
-    std::vector<std::string> names;
-    for (std::size_t position = text.find("{."); position != std::string_view::npos;
-         position = text.find("{.", position + 1)) {
-        const std::size_t end = text.find_first_of("{}", position + 2);
-        const bool is_go_template = text.substr(0, position).ends_with('{');
-        if (end != std::string_view::npos && text[end] == '}' && end > position + 2 &&
-            !is_go_template)
-            names.emplace_back(text.substr(position + 2, end - position - 2));
-    }
-    return names;
-}
-
 std::vector<std::string_view> find_required_variables(std::string_view text) {
     std::vector<std::string_view> result;
-    for (const std::string_view name : find_variables(text)) {
+    for (const std::string_view name : find_variables(text, field_prefix)) {
         const auto position = static_cast<std::size_t>(name.data() - text.data());
         const std::size_t end = position + name.size();
         const std::string_view suffix =

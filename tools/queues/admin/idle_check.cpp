@@ -1,4 +1,4 @@
-#include <commands/peek/idle_check.hpp>
+#include <queues/admin/idle_check.hpp>
 
 #include <queues/broker/queues.hpp>
 #include <queues/stats/queue_status.hpp>

@@ -1,4 +1,7 @@
-#include <commands/worker/runners/task_fields.hpp>
+#include <commands/worker/command/task_fields.hpp>
+
+#include <commands/worker/command/placeholders.hpp>
+#include <commands/worker/command/variables.hpp>
 
 #include <doctest/doctest.h>
 
@@ -15,7 +18,10 @@ namespace {
 std::string field_text(std::string_view body, const std::string& argument) {
     std::string text;
     const auto warn = [&text](const std::string& warning) { text += "[" + warning + "]"; };
-    const auto found = read_fields(body, {"command", argument}, true, warn);
+    field_use use;
+    for (const placeholder& each : find_placeholders(argument, {}).placeholders)
+        use.paths.push_back(each.name.substr(2, each.name.size() - 3));
+    const auto found = read_fields(body, {"command", argument}, use, warn);
     if (!found)
         return found.error();
     for (const std::string& each : found->variables)
@@ -89,11 +95,6 @@ TEST_CASE("a variable is required if the command line reads it without a default
     const std::string twins = R"({"a b":1,"a_b":2})";
     CHECK(field_text(twins, "$TASK_FIELD_A_B").starts_with("fields 'a b' and 'a_b' have the same"));
     CHECK(field_text(twins, "").starts_with("[$TASK_FIELD_A_B is not set"));
-}
-
-TEST_CASE("other braces are not placeholders") {
-    CHECK(find_field_placeholders("{.} {} {.a {.b c}{.d}} {{.Id}}") ==
-          std::vector<std::string>{"b c", "d"});
 }
 
 } // namespace taskwire::tools::worker

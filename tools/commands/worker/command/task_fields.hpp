@@ -1,5 +1,7 @@
 #pragma once
 
+#include <commands/worker/command/field_use.hpp>
+
 #include <expected>
 #include <functional>
 #include <string>
@@ -23,15 +25,12 @@ struct task_fields {
 /// they are written. `warn` is called for each field that cannot get a variable.
 /// *Errors*: returns an error message.
 std::expected<task_fields, std::string>
-read_fields(std::string_view body, const std::vector<std::string>& command, bool has_placeholders,
+read_fields(std::string_view body, const std::vector<std::string>& command, const field_use& use,
             const std::function<void(const std::string&)>& warn);
 
 /// Adds the fields' variables to `environment`. First removes any inherited field variables, which
 /// are present if the worker was started by another task's command.
 void set_field_variables(const task_fields& fields, std::vector<std::string>& environment);
-
-/// The names in all `{.name}` of a text.
-std::vector<std::string> find_field_placeholders(std::string_view text);
 
 /// The variables in `$TASK_FIELD_A` and `${TASK_FIELD_A}`, but not in `${TASK_FIELD_A:-default}`.
 std::vector<std::string_view> find_required_variables(std::string_view text);

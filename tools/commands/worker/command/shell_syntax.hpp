@@ -1,0 +1,49 @@
+#pragma once
+
+#include <cstddef>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+/// As much of bash's grammar as it takes to know how a character is quoted, and which words make
+/// a command. Nothing is expanded, and a line with a syntax error is left for bash to report.
+namespace taskwire::tools::worker {
+
+enum class shell_quoting {
+    literal, // single quotes, a quoted here-document, or directly after `\` or `$`
+    none,
+    double_quotes, // or a here-document
+    comment,
+};
+
+struct shell_character {
+    shell_quoting quoting = shell_quoting::literal;
+    /// The position of its command's first word; none if it is part of a redirection.
+    std::optional<std::size_t> command_start = {};
+};
+
+struct simple_command {
+    /// The reserved words before it, such as `while`.
+    std::vector<std::string> keywords = {};
+    /// Without quotes, assignments and redirections. Expansions stay as they are written.
+    std::vector<std::string> words = {};
+    std::string input = {}; // of a here-document or a here-string
+    bool redirects_stdin = false;
+    std::optional<std::size_t> pipe_source = {}; // the index of the command before the `|`
+};
+
+struct shell_syntax {
+    std::vector<shell_character> characters;
+    /// In the order in which they start, with those of substitutions.
+    std::vector<simple_command> commands;
+};
+
+/// A field's placeholder is one token, even if its name has blanks or quotes.
+shell_syntax parse_shell_syntax(std::string_view line);
+
+/// True if the line reads its own stdin by lines: it starts with `read`, or has a `while read` loop
+/// that gets its input neither from a file nor from another program than `cat`.
+bool reads_stdin_lines(const shell_syntax& line);
+
+} // namespace taskwire::tools::worker
