@@ -26,7 +26,8 @@ taskwire_add_folder(common/encoding
     USES taskwire::client nlohmann_json::nlohmann_json OpenSSL::Crypto)
 target_include_directories(taskwire_tools_encoding SYSTEM PRIVATE ${TASKWIRE_UTFCPP_INCLUDE_DIR})
 taskwire_add_folder(common/task_format
-    SOURCES roll_call.cpp task_line.cpp task_parser.cpp task_selection.cpp trace_context.cpp
+    SOURCES retry_delays.cpp roll_call.cpp task_line.cpp task_parser.cpp task_selection.cpp
+        trace_context.cpp
     USES taskwire_tools_encoding)
 taskwire_add_folder(common/io
     SOURCES descriptor.cpp end_signals.cpp output.cpp
@@ -73,11 +74,13 @@ taskwire_add_folder(queues/browse
         queue_reader_trial.cpp requeue_rule.cpp returner.cpp run_marks.cpp
     USES taskwire_tools_broker)
 taskwire_add_folder(queues/stats
-    SOURCES completion.cpp hidden_tasks.cpp refusal_cache.cpp roll_call_locator.cpp roll_caller.cpp
-        status_reader.cpp status_reader_counts.cpp status_text.cpp vhost_listing.cpp
+    SOURCES completion.cpp held_back_counter.cpp hidden_tasks.cpp refusal_cache.cpp
+        roll_call_locator.cpp roll_caller.cpp status_reader.cpp status_reader_counts.cpp
+        status_text.cpp vhost_listing.cpp
     USES taskwire_tools_management)
 taskwire_add_folder(queues/admin
-    SOURCES idle_check.cpp move_target.cpp peeker.cpp session.cpp transfer.cpp work_queue_pass.cpp
+    SOURCES idle_check.cpp move_target.cpp peeker.cpp session.cpp transfer.cpp waiting_retries.cpp
+        work_queue_pass.cpp
     USES taskwire_tools_browse taskwire_tools_stats)
 
 # No subcommand sees another.
@@ -105,7 +108,7 @@ taskwire_add_folder(commands/pause_resume
     SOURCES pause_resume.cpp
     USES taskwire_tools_admin)
 taskwire_add_folder(commands/peek
-    SOURCES peek.cpp
+    SOURCES peek.cpp retry_peeker.cpp
     USES taskwire_tools_admin)
 taskwire_add_folder(commands/producer
     SOURCES delimiter.cpp doubtful_tasks.cpp dry_run.cpp help_text.cpp input_loop.cpp
@@ -157,7 +160,7 @@ taskwire_add_folder(commands/worker
         options/help_text.cpp options/option_table.cpp options/options.cpp
         options/result_options.cpp options/scheduling_options.cpp
         publish/copy_publisher.cpp publish/failing_replies.cpp publish/lease_client.cpp
-        publish/result_publisher.cpp publish/retry_monitor.cpp
+        publish/marker_publisher.cpp publish/result_publisher.cpp publish/retry_monitor.cpp
         report/event_json.cpp report/event_text.cpp report/metrics.cpp report/statistics.cpp
         report/stderr_log.cpp
         runners/body_writer.cpp runners/child_protocol.cpp runners/child_slot.cpp

@@ -1,5 +1,6 @@
-// An observer that makes OpenTelemetry spans, by the semantic conventions for RabbitMQ. It needs
-// only OpenTelemetry's API headers. Copy it into your project; opentelemetry_relay.cpp uses it.
+// An observer that makes OpenTelemetry spans, by version 1.46 of the semantic conventions for
+// RabbitMQ. It needs only OpenTelemetry's API headers. Copy it into your project;
+// opentelemetry_relay.cpp uses it.
 #pragma once
 
 #include <cstdint>
@@ -75,7 +76,7 @@ inline attribute_list attributes_of(std::string_view key,
                                     const taskwire::spec::basic::properties& properties) {
     attribute_list result;
     if (!key.empty())
-        result.emplace_back("messaging.rabbitmq.destination.routing_key", to_otel(key));
+        result.emplace_back("rabbitmq.destination.routing_key", to_otel(key));
     if (properties.message_id)
         result.emplace_back("messaging.message.id", to_otel(*properties.message_id));
     if (properties.correlation_id)
@@ -89,7 +90,7 @@ inline attribute_list attributes_of(std::string_view key,
 inline span_ptr start_span(otel::trace::Tracer& tracer, const char* operation,
                            const std::string& destination, attribute_list attributes,
                            const link_list& links, const otel::trace::StartSpanOptions& options) {
-    attributes.emplace_back("messaging.system", "rabbitmq");
+    attributes.emplace_back("messaging.system.name", "rabbitmq");
     attributes.emplace_back("messaging.operation.name", operation);
     attributes.emplace_back("messaging.operation.type", operation);
     attributes.emplace_back("messaging.destination.name", to_otel(destination));
@@ -166,7 +167,7 @@ inline span_ptr start_process_span(otel::trace::Tracer& tracer,
     link_list links;
     for (const auto& message : call.deliveries) {
         auto details = attributes_of(message.routing_key(), message.properties());
-        details.emplace_back("messaging.rabbitmq.message.delivery_tag",
+        details.emplace_back("rabbitmq.message.delivery_tag",
                              static_cast<std::int64_t>(message.delivery_tag()));
         const auto sender = context_in(message.headers());
         if (sender.IsValid())

@@ -287,7 +287,7 @@ async def schedule(trial, reports):
 
 @job()
 async def incident(trial, mails, later):
-    worker = await trial.worker(mails, "--ordinary-queues")
+    worker = await trial.worker(mails)
     broken = await trial.publish(mails, "broken", "broken")
     await trial.settle()
     await trial.run("pause", mails)
@@ -304,7 +304,7 @@ async def incident(trial, mails, later):
     trial.expect("attempts before the resume", len(trial.attempts), len(broken))
     await trial.run("resume", mails)
     await trial.finish(worker)
-    await trial.drain(later, "--ordinary-queues")
+    await trial.drain(later)
 
 
 @job()

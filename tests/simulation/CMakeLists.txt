@@ -39,7 +39,8 @@ if(TARGET taskwire_tools_scheduler)
         tasks/worker_results.cpp tasks/worker_runs.cpp tasks/world.cpp)
     get_target_property(scheduler taskwire_tools_scheduler SOURCES)
     list(TRANSFORM scheduler PREPEND ${PROJECT_SOURCE_DIR}/tools/)
-    list(APPEND scheduler ${PROJECT_SOURCE_DIR}/lib/taskwire/detail/task_format/delay.cpp)
+    list(APPEND scheduler ${PROJECT_SOURCE_DIR}/lib/taskwire/detail/task_format/delay.cpp
+        ${PROJECT_SOURCE_DIR}/tools/common/task_format/retry_delays.cpp)
     add_executable(simulate_tasks ${sources} ${scheduler})
     target_include_directories(simulate_tasks PRIVATE ${PROJECT_SOURCE_DIR}/tests
         ${PROJECT_SOURCE_DIR}/proto ${PROJECT_SOURCE_DIR}/lib ${PROJECT_SOURCE_DIR}/tools)

@@ -267,7 +267,7 @@ boot() {
         "${runner[@]}" "$bin/rabbitmq-server" -taskwire_node "$node")
     until (($(grep -cs 'Server startup complete' "$dir/node.log" || true) > before)); do
         ! is_dead "$(<"$dir/node.pid")" || return 1
-        shares_epmd || epmd_alive || return 1
+        shares_epmd || ! is_dead "$(<"$dir/epmd.pid")" || return 1
         ((SECONDS < deadline)) || return 1
         sleep 0.05
     done

@@ -37,6 +37,8 @@ taskwire_add_folder_test(common/units common
 taskwire_add_folder_test(queues/broker common
     advice_test.cpp broker_version_test.cpp file_name_test.cpp policy_test.cpp
     hang_up_retries_test.cpp queue_traits_test.cpp)
+taskwire_add_folder_test(queues/browse commands
+    requeue_rule_test.cpp)
 taskwire_add_folder_test(queues/management common
     api_url_test.cpp)
 taskwire_add_folder_test(queues/stats common

@@ -26,12 +26,15 @@ void print(std::string_view name, const Value& value) {
 
 /// A new fact breaks this binding. Once it is printed, the test demands its probe.
 void print_facts(const detail::broker_facts& facts) {
-    const auto& [default_limit, kept_count, requeue, limit, negative_limit, expiry, priority,
-                 timeout, dead_node, leak, classic_timeout, stall, expires, locator, tuning, deaths,
-                 race, direct_replies, secret, dead_letters] = facts;
+    const auto& [default_limit, kept_count, requeue, acquired_limit, delivery_time, limit,
+                 negative_limit, expiry, priority, timeout, dead_node, leak, classic_timeout, stall,
+                 expires, locator, tuning, deaths, race, direct_replies, secret, dead_letters] =
+        facts;
     print("has_default_delivery_limit", default_limit);
     print("dead_letters_keep_count", kept_count);
     print("has_free_requeue", requeue);
+    print("has_acquired_limit", acquired_limit);
+    print("honours_delivery_time", delivery_time);
     print("can_disable_delivery_limit", limit);
     print("discards_at_negative_limit", negative_limit);
     print("priorities_delay_expiry", expiry);

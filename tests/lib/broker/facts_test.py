@@ -248,6 +248,17 @@ class Facts(Probe):
         order = [self.take(deliveries)[1].message_id for _ in priorities]
         self.assert_fact(int(order[order.index("None") - 1]))
 
+    def test_has_acquired_limit(self):
+        self.assert_fact(self.try_policy("work", {"acquired-limit": 3}))
+
+    def test_honours_delivery_time(self):
+        self.declare("work", QUORUM)
+        self.publish("work", message_id="later", headers={"x-opt-delivery-time": int(time.time() * 1000) + HOUR_MS})
+        self.publish("work", message_id="now")
+        deliveries = self.consume("work")
+        until(lambda: deliveries, "a message", self.pump)
+        self.assert_fact(deliveries[0][1].message_id == "now")
+
     def test_keeps_dead_node_deliveries(self):
         """A single node shows only that it knows the key."""
         self.assert_fact(self.try_policy("work", {"consumer-disconnected-timeout": 5000}))

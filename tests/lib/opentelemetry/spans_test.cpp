@@ -106,10 +106,10 @@ TEST_CASE_FIXTURE(traced_site,
     CHECK(attribute(sent, "messaging.operation.type") == "send");
     CHECK(attribute(sent, "messaging.destination.name") == "amq.direct:traced");
     CHECK(attribute(handled, "messaging.operation.type") == "process");
-    CHECK(attribute<std::int64_t>(handled, "messaging.rabbitmq.message.delivery_tag") == 1);
+    CHECK(attribute<std::int64_t>(handled, "rabbitmq.message.delivery_tag") == 1);
     for (const auto* each : {&sent, &handled}) {
-        CHECK(attribute(*each, "messaging.system") == "rabbitmq");
-        CHECK(attribute(*each, "messaging.rabbitmq.destination.routing_key") == "traced");
+        CHECK(attribute(*each, "messaging.system.name") == "rabbitmq");
+        CHECK(attribute(*each, "rabbitmq.destination.routing_key") == "traced");
         CHECK(attribute(*each, "messaging.message.id") == "one");
         CHECK(each->GetStatus() == otel::trace::StatusCode::kUnset);
     }

@@ -105,6 +105,9 @@ class canceller {
         if (state.problem)
             throw advice_error(*state.problem);
         session_.report_unchecked(found);
+        if (state.held_back > 0)
+            session_.log().important_warning(stats::describe_held_back(state) +
+                                             "; they cannot be searched");
         learn_from(state);
         chained_count_ = 0;
         for (const auto& [name, count] : state.retry_queues)

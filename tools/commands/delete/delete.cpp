@@ -5,6 +5,7 @@
 #include <common/cli/takes.hpp>
 #include <common/encoding/text.hpp>
 #include <common/task_format/format.hpp>
+#include <common/task_format/lease_markers.hpp>
 #include <common/task_format/task_parser.hpp>
 #include <queues/admin/work_queue_pass.hpp>
 #include <queues/broker/pause_marker.hpp>
@@ -29,8 +30,10 @@ constexpr std::chrono::milliseconds search_silence_max{1'000};
 
 struct delete_options {
     shared_options shared;
-    stats::reader_options reader = {
-        .retries = {}, .counts_leftovers = true, .tries_round_delays = true};
+    stats::reader_options reader = {.retries = {},
+                                    .counts_leftovers = true,
+                                    .tries_round_delays = true,
+                                    .awaits_statistics = true};
     bool takes_schedules = false;
     bool is_confirmed = false;
 };
@@ -41,17 +44,18 @@ command_help delete_help() {
         .usage = {"[OPTIONS] QUEUE"},
         .examples = {{"taskwire delete mails", "shows what would be lost, and asks"},
                      {"taskwire delete -y mails", "does not ask"},
-                     {"taskwire delete --retry 7s mails", "if the workers had unusual delays"}},
+                     {"taskwire delete --schedules mails", "if it has had schedules"}},
         .description =
             {"This deletes QUEUE with its tasks, its failed, retry and lease queues, its pause "
              "marker and the shared limits of that name. It refuses while workers or other "
              "consumers are connected.",
              "Queues can share a failed queue. So QUEUE.failed stays if it has tasks that did not "
              "come from QUEUE, and a failed queue with another name always stays.",
-             "Without --api-url, retry queues are found if their delay is a round number or "
-             "is in --retry. The lease queue of a killed worker is found once its task has "
-             "returned to QUEUE."},
-        .common_options = {"--yes", "--retry", "--url"},
+             "Without --api-url, the lease queue of a killed worker is found only once its task "
+             "has "
+             "returned to QUEUE, and tasks that a quorum queue holds back are deleted without "
+             "being counted."},
+        .common_options = {"--yes", "--url", "--api-url"},
         .statuses =
             with_usual_statuses({{"0", "The queue was deleted."},
                                  {"1", "You did not confirm, and nothing was deleted."},
@@ -77,13 +81,16 @@ command_table table_of(delete_options& out) {
 /// One row for each retry, lease, failed or work queue to delete: its name and its number of tasks.
 std::vector<text_row> parts_of(const stats::queue_status& status) {
     std::vector<text_row> result;
-    result.reserve(status.retry_queues.size() + 2);
+    result.reserve(status.retry_queues.size() + 3);
+    if (status.lease_markers)
+        result.push_back({marker_queue_of(status.queue), "-"});
     for (const auto& [name, count] : status.retry_queues)
         result.push_back({name, stats::spell_count(count)});
     if (!status.failed_queues.empty())
         result.push_back({failed_queue_of(status.queue), stats::spell_count(status.failed)});
     if (!status.problem)
-        result.push_back({status.queue, stats::spell_count(status.ready)});
+        result.push_back(
+            {status.queue, stats::spell_count(status.ready.value_or(0) + status.held_back)});
     return result;
 }
 
@@ -139,7 +146,8 @@ void require_unused(const stats::queue_status& status, const state_queues& state
 }
 
 std::uint64_t task_count_of(const stats::queue_status& status) {
-    return status.ready.value_or(0) + status.waiting.value_or(0) + status.failed.value_or(0);
+    return status.ready.value_or(0) + status.held_back + status.waiting.value_or(0) +
+           status.failed.value_or(0);
 }
 
 asio::awaitable<void> require_no_owner(control_channel& control, std::string queue) {
@@ -215,6 +223,8 @@ asio::awaitable<void> delete_work_queue(session& session, control_channel& contr
     }
     for (const auto& each : status.retry_queues)
         co_await delete_one(control, each.first);
+    if (status.lease_markers)
+        co_await delete_one(control, marker_queue_of(status.queue));
     if (!status.problem)
         co_await delete_one(control, status.queue);
     if (status.is_paused == true)
@@ -269,7 +279,8 @@ asio::awaitable<int> delete_failed_queue(session& session, control_channel& cont
             co_return exit_status;
     }
     const auto remaining = co_await read_counts(control, name);
-    if (counts.kept > 0 || (remaining && (remaining->ready > 0 || remaining->consumers > 0)))
+    if (counts.kept + status.held_back_failed > 0 ||
+        (remaining && (remaining->ready > 0 || remaining->consumers > 0)))
         session.log().warning(std::format("'{}' stays, because it has a reader, or tasks that may "
                                           "belong to other queues; to remove it: {}",
                                           name,
@@ -301,15 +312,15 @@ asio::awaitable<int> delete_parts(session& session, control_channel& control,
     int exit_status = to_int(exit_code::ok);
     if (!status.failed_queues.empty())
         exit_status = co_await delete_failed_queue(session, control, status, failed);
-    session.log().plain(std::format("deleted '{}' with {} ready, {} waiting and {} failed tasks",
-                                    status.queue, stats::spell_count(status.ready.value_or(0)),
-                                    stats::spell_count(status.waiting),
-                                    stats::spell_count(failed.deleted)));
-    if (!status.is_complete())
-        session.log().info(
-            std::format("after a killed worker or an unusual --retry, '{0}.lease.*' and "
-                        "'{0}.retry.*' may remain; delete finds those with --api-url",
-                        status.queue));
+    session.log().plain(
+        std::format("deleted '{}' with {} ready, {} waiting and {} failed tasks", status.queue,
+                    stats::spell_count(status.ready.value_or(0)),
+                    stats::spell_count(status.waiting.value_or(0) + status.held_back),
+                    stats::spell_count(failed.deleted)));
+    if (status.may_have_lost_lease())
+        session.log().info(std::format(
+            "after a killed worker, '{}.lease.*' may remain; delete finds those with --api-url",
+            status.queue));
     co_return exit_status;
 }
 
@@ -322,6 +333,7 @@ asio::awaitable<int> delete_queue(session& session, stats::status_reader& reader
     require_unused(found.front(), state, options);
     const std::uint64_t shown_count = task_count_of(found.front());
     if (!options.is_confirmed) {
+        session.report_unchecked(found);
         const std::string question =
             render_parts(found.front(), state) + "\ndelete these queues with their tasks?";
         co_await session.require_confirmation(question, "nothing was deleted");

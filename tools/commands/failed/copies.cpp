@@ -16,7 +16,8 @@ message_copy copy_for_retry(const delivery& task, std::string_view id, std::stri
     browse::save_origin(copy.headers(), task);
     forget_attempts(copy.headers());
     const auto start = task.headers().find(not_before_header);
-    if (start && previous_error_of(task) == cancelled_error) // it may not be due yet
+    // A delayed task that was cancelled before its first attempt may not be due yet.
+    if (start && previous_error_of(task) == cancelled_error && attempt_of(properties) == 1)
         copy.headers().append(not_before_header, *start);
     return copy;
 }

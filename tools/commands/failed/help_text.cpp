@@ -23,7 +23,8 @@ command_help help_text() {
              "An ID is a message id as ls prints it, the tag that prefixes the output of the task, "
              "or a unique prefix of at least four characters. show takes one ID.",
              "ls and show keep all tasks and their order, unless a length limit drops tasks. Only "
-             "ls --limit can avoid reading the whole queue. Other readers cannot see the tasks "
+             "in a classic queue does ls --limit avoid reading all tasks. Other readers cannot see "
+             "the tasks "
              "that this command is holding.",
              "A retried task keeps its id and history, and starts again at attempt 1. It is "
              "removed from the failed queue only after the broker has confirmed it in QUEUE. If "

@@ -161,22 +161,27 @@ asio::awaitable<void> inspection::correct_names() {
 }
 
 /// `rm` goes on during an alarm, because it may be what ends the alarm.
+///
+/// Under a policy with delayed retries, a quorum queue would hide a requeued task from the next
+/// command. So its tasks are copied, except for those of another application that a copy would
+/// alter.
 browse::pass_plan inspection::make_plan(const broker_facts& facts,
                                         const browse::requeue_rule& requeues) {
     using browse::alarm_rule;
-    return {.queue = options_.failed_queue,
-            .keeping = {.copy = browse::copy_to_keep,
-                        .prefers_requeue = is_altered_by_copying,
-                        .safe_policy = safe_policy(options_.queue, context_.vhost, facts)},
-            .requeues = requeues,
-            .on_alarm = options_.what == action::retry ? alarm_rule::refuse : alarm_rule::requeue,
-            .is_unchecked = options_.is_unchecked,
-            .head_size = options_.lists_head() ? options_.count_max : 0,
-            .is_search = true,
-            .approve = [this] { return is_wanted(); },
-            .visit = [this](read_task task) { return consider(std::move(task)); },
-            .make_room = [this] { return retries_->end_group(); },
-            .conclude = [this] { return conclude(); }};
+    return {
+        .queue = options_.failed_queue,
+        .keeping = {.copy = browse::copy_to_keep,
+                    .prefers_requeue = requeues.is_like_ours() ? nullptr : is_altered_by_copying,
+                    .safe_policy = safe_policy(options_.queue, context_.vhost, facts)},
+        .requeues = requeues,
+        .on_alarm = options_.what == action::retry ? alarm_rule::refuse : alarm_rule::requeue,
+        .is_unchecked = options_.is_unchecked,
+        .head_size = options_.lists_head() && requeues.is_classic() ? options_.count_max : 0,
+        .is_search = true,
+        .approve = [this] { return is_wanted(); },
+        .visit = [this](read_task task) { return consider(std::move(task)); },
+        .make_room = [this] { return retries_->end_group(); },
+        .conclude = [this] { return conclude(); }};
 }
 
 asio::awaitable<void> inspection::conclude() {

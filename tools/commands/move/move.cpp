@@ -7,6 +7,7 @@
 #include <common/task_format/task_parser.hpp>
 #include <common/units/number.hpp>
 #include <queues/admin/transfer.hpp>
+#include <queues/admin/waiting_retries.hpp>
 #include <queues/admin/work_queue_pass.hpp>
 #include <queues/browse/dead_letters.hpp>
 #include <queues/browse/unknown_outcome.hpp>
@@ -28,26 +29,6 @@ void note_delivery(table& headers, const delivery& task, const task_origin& orig
     headers.erase(routing_key_header).append(routing_key_header, origin.routing_key);
     if (task.redelivered())
         headers.erase(redelivered_header).append(redelivered_header, true);
-}
-
-/// True if a task from a retry queue has already been attempted. Retry queues also hold delayed
-/// tasks, which wait for their first attempt.
-bool is_waiting_retry(const delivery& task) {
-    return attempt_of(task.properties()) > 1;
-}
-
-/// Returns the retry queues that hold tasks, the longest delay first. A moved task that fails again
-/// enters a queue with a longer delay, which has been read by then, so it is not moved twice.
-std::vector<std::string> occupied_retry_queues(const stats::queue_status& found) {
-    std::vector<std::string> queues;
-    for (const auto& [name, count] : found.retry_queues)
-        if (count > 0 && !is_lease_of(found.queue, name))
-            queues.push_back(name);
-    std::ranges::sort(queues, std::greater{}, [](const std::string& name) {
-        const std::string delay = name.substr(name.rfind('.'));
-        return std::pair(delay.size(), delay);
-    });
-    return queues;
 }
 
 /// *Lifetimes*: the session, the options, the target and the outlet are borrowed.
@@ -136,7 +117,10 @@ class mover {
                 problem_ = {std::format("nothing was moved: {}", joined(found.front().notes, "; ")),
                             {}};
             session_.report_unchecked(found);
-            queues = occupied_retry_queues(found.front());
+            // A moved task that fails again enters a queue with a longer delay. That queue must
+            // have been read by then, or the task would be moved twice.
+            queues = queues_with_retries(found.front(), options_.reader.retries);
+            std::ranges::reverse(queues);
         }
         const pass_planner planner = std::bind_front(&mover::adapt, this);
         std::string shared_queue; // a queue that another pass was reading at the same time
@@ -174,6 +158,7 @@ class mover {
     }
 
     void adapt(const source_queue& source, browse::pass_plan& plan) {
+        source_ = source.name;
         may_move_dead_letters_ = source.may_hold_dead_letters;
         requeue_foreign_messages(source, plan);
         if (!options_.is_search())
@@ -209,7 +194,7 @@ class mover {
     }
 
     asio::awaitable<void> visit(browse::read_task task) {
-        if (!wants_more() || (options_.takes_retries && !is_waiting_retry(task.message)) ||
+        if (!wants_more() || (options_.takes_retries && !is_waiting_retry(task.message, source_)) ||
             !search_.check(task.message))
             pass_->keep(std::move(task));
         else
@@ -228,8 +213,12 @@ class mover {
             // Remove the TTL and the headers that describe the wait in the retry queue. A delayed
             // task keeps its start time.
             properties.expiration.reset();
-            headers.erase(due_in_header).erase(due_at_header).erase(wait_end_header);
+            headers.erase(due_in_header).erase(due_at_header);
         }
+        if (options_.takes_retries) // a retry with a delay that is not round has a start time
+            headers.erase(not_before_header);
+        if (!is_timer_queue(target_.name()))
+            headers.erase(wait_end_header);
         if (properties.user_id.value_or(outlet_.login()) != outlet_.login()) {
             properties.user_id.reset();
             session_.log().warning_once("removing the user_id of tasks that another user has "
@@ -265,6 +254,9 @@ class mover {
         reporter& log = session_.log();
         if (const std::string held = stats::describe_held_tasks(remaining); !held.empty())
             log.warning(held);
+        if (remaining.held_back > 0)
+            log.important_warning(stats::describe_held_back(remaining) +
+                                  "; run this command again when they are due");
         session_.report_unchecked(found);
         if (!remaining.waiting)
             log.warning(std::format(
@@ -281,6 +273,7 @@ class mover {
     session& session_;
     const move_options& options_;
     std::string from_;
+    std::string source_; // the queue that pass_ reads
     move_target& target_;
     control_channel& outlet_;
     std::unique_ptr<browse::queue_pass> pass_;

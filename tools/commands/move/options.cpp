@@ -78,6 +78,7 @@ std::optional<move_options> parse_move_options(const invocation& call) {
     if (!options.shared.create)
         warn_if_typed(line, {"--queue-type"}, "without --create", options.shared.warnings);
     options.selection = make_selection(options.selected);
+    options.reader.awaits_statistics = !options.takes_retries;
     options.from = queues->front();
     options.to = queues->back();
     if (options.from == options.to && !options.has_target_broker() && !options.takes_retries)

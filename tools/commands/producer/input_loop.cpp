@@ -2,7 +2,6 @@
 
 #include <commands/producer/record_count.hpp>
 #include <commands/producer/results.hpp>
-#include <common/console/repeat_filter.hpp>
 
 #include <asio/buffer.hpp>
 #include <asio/post.hpp>
@@ -10,6 +9,7 @@
 #include <asio/steady_timer.hpp>
 
 #include <poll.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <chrono>
@@ -32,6 +32,11 @@ bool does_stdin_pause() {
     return ::poll(&input, 1, static_cast<int>(input_pause.count())) == 0;
 }
 
+bool is_stdin_regular_file() {
+    struct stat status{};
+    return ::fstat(STDIN_FILENO, &status) == 0 && S_ISREG(status.st_mode);
+}
+
 /// The number of the batch's last unparsed line; 0 if there is none.
 std::uint64_t last_unparsed_line(const record_batch& batch) {
     csv_scanner lines({std::nullopt, csv_quoting::off}, batch.unparsed_line);
@@ -51,7 +56,11 @@ input_loop::input_loop(asio::any_io_executor executor, const producer_options& o
     : executor_(std::move(executor)),
       options_(options),
       log_(log),
-      json_(defaults_of(options), frame_max) {}
+      json_(defaults_of(options), frame_max),
+      reader_(options.reading),
+      chunk_(chunk_size),
+      warnings_(log),
+      is_file_(is_stdin_regular_file()) {}
 
 asio::awaitable<std::optional<advice>> input_loop::run(task_sink sink) {
     sink_ = std::move(sink);
@@ -67,6 +76,29 @@ void input_loop::stop() {
         state_ = state::stopped;
     if (stdin_)
         stdin_->cancel();
+}
+
+asio::awaitable<std::optional<advice>> input_loop::feed_rest(task_sink sink) {
+    stop();
+    if (is_all_read() || is_abandoned_ || error_)
+        co_return std::nullopt;
+    sink_ = std::move(sink);
+    if (options_.input == input_kind::standard_input) {
+        while (is_file_ && !is_read_to_end_ && !is_abandoned_ && !error_)
+            co_await feed_chunk();
+        co_return error_;
+    }
+    while (last_line_ < count_tasks()) {
+        input_task task{.tracked = track_listed_task(++last_line_)};
+        sink_.take(task);
+    }
+    is_read_to_end_ = true;
+    co_return std::nullopt;
+}
+
+void input_loop::abandon() {
+    is_abandoned_ = true;
+    stop();
 }
 
 std::optional<std::uint64_t> input_loop::count_tasks() const {
@@ -100,51 +132,54 @@ asio::awaitable<void> input_loop::feed_stdin() {
         stdin_flags_.emplace(STDIN_FILENO);
         stdin_.emplace(executor_, ::dup(STDIN_FILENO));
     }
+    while (state_ == state::reading)
+        co_await feed_chunk();
+    warnings_.report_counts();
+}
+
+asio::awaitable<void> input_loop::feed_chunk() {
     const bool is_structured = options_.reading.is_structured();
-    input_reader reader(options_.reading);
-    std::vector<char> chunk(chunk_size);
-    repeat_filter warnings(log_);
-    bool reports_pause = false;
-    while (state_ == state::reading) {
-        const std::optional<std::size_t> size = co_await read_stdin(chunk, reports_pause);
-        const more_input more = is_stopped() ? more_input::abandoned
-                                : size       ? more_after(*size)
-                                             : more_input::paused;
-        const record_batch& batch = reader.read({chunk.data(), size.value_or(0)}, more);
-        reports_pause = more == more_input::expected && !batch.unparsed.empty();
-        is_stdin_read_ = more == more_input::none && !batch.fault;
-        for (const std::string& each : batch.warnings)
-            if (warnings.admit(each))
-                is_structured ? log_.important_warning(each) : log_.warning(each);
-        if (more == more_input::paused && !batch.fault)
-            report_held_lines(batch);
-        if (sink_.start_batch)
-            sink_.start_batch(batch);
-        co_await feed_records(batch.records);
-        if (sink_.end_batch)
-            sink_.end_batch();
-        if (batch.fault || is_stopped())
-            last_unparsed_line_ = last_unparsed_line(batch);
-        if (batch.fault && !error_) {
-            error_ = advice{batch.fault->problem, choose_remedy(*batch.fault),
-                            is_structured ? exit_code::data_error : exit_code::usage};
-            if (sink_.keeps_unsent && reports_pause && !is_stopped())
-                co_await keep_last_line(reader, chunk);
-            stop();
-        } else if (more == more_input::none && !is_stopped()) {
-            state_ = state::finished;
-        }
+    const std::optional<std::size_t> size = co_await read_stdin(has_unparsed_);
+    const bool is_last_read = is_stopped() && (error_ || !is_file_); // see feed_rest()
+    const more_input more = is_last_read ? more_input::abandoned
+                            : size       ? more_after(*size)
+                                         : more_input::paused;
+    const record_batch& batch = reader_.read({chunk_.data(), size.value_or(0)}, more);
+    has_unparsed_ = more == more_input::expected && !batch.unparsed.empty();
+    is_read_to_end_ = more == more_input::none && !batch.fault;
+    for (const std::string& each : batch.warnings)
+        if (warnings_.admit(each))
+            is_structured ? log_.important_warning(each) : log_.warning(each);
+    if (more == more_input::paused && !batch.fault)
+        report_held_lines(batch);
+    if (sink_.start_batch)
+        sink_.start_batch(batch);
+    co_await feed_records(batch.records);
+    if (sink_.end_batch)
+        sink_.end_batch();
+    if (reads_pipe() && (batch.fault || is_stopped()))
+        last_unparsed_line_ = last_unparsed_line(batch);
+    // With --whole, a refused record is all of the input, which may never end.
+    const bool is_rest_refused = options_.reading.records.cut == framing::whole &&
+                                 !batch.records.empty() && !sink_.take_piece;
+    if (batch.fault && !error_) {
+        error_ = advice{batch.fault->problem, choose_remedy(*batch.fault),
+                        is_structured ? exit_code::data_error : exit_code::usage};
+        if (sink_.keeps_unsent && reads_pipe() && has_unparsed_ && !is_stopped())
+            co_await keep_last_line();
+        stop();
+    } else if ((more == more_input::none || is_rest_refused) && !is_stopped()) {
+        state_ = state::finished;
     }
-    warnings.report_counts();
 }
 
 /// Reads once more after a fault, so that --rejects also gets a last line without a newline. Such a
 /// line is known to be complete only at the end of the input.
-asio::awaitable<void> input_loop::keep_last_line(input_reader& reader, std::span<char> chunk) {
-    const std::optional<std::size_t> size = co_await read_stdin(chunk, true);
+asio::awaitable<void> input_loop::keep_last_line() {
+    const std::optional<std::size_t> size = co_await read_stdin(true);
     if (!size || is_stopped())
         co_return;
-    const record_batch& batch = reader.read({chunk.data(), *size}, more_after(*size));
+    const record_batch& batch = reader_.read({chunk_.data(), *size}, more_after(*size));
     sink_.start_batch(batch);
     last_unparsed_line_ = last_unparsed_line(batch);
 }
@@ -183,7 +218,9 @@ std::string input_loop::choose_remedy(const input_fault& fault) const {
         "to continue from there, read the original input (not {}) with another --rejects file and "
         "{}{}",
         options_.rejects, fault.resume_options,
-        sink_.keeps_unsent ? "; then delete the copy of those lines from " + options_.rejects : "");
+        sink_.keeps_unsent && reads_pipe()
+            ? "; then delete the copy of those lines from " + options_.rejects
+            : "");
 }
 
 asio::awaitable<void> input_loop::feed_records(std::span<const record> records) {
@@ -203,8 +240,7 @@ asio::awaitable<void> input_loop::feed_records(std::span<const record> records) 
 
 /// Returns the number of bytes read, which is 0 at the end of the input or when the loop is
 /// stopped. With `reports_pause`, returns nothing if no input comes within `input_pause`.
-asio::awaitable<std::optional<std::size_t>> input_loop::read_stdin(std::span<char> chunk,
-                                                                   bool reports_pause) {
+asio::awaitable<std::optional<std::size_t>> input_loop::read_stdin(bool reports_pause) {
     std::error_code fault;
     std::size_t size = 0;
     if (stdin_) {
@@ -216,7 +252,7 @@ asio::awaitable<std::optional<std::size_t>> input_loop::read_stdin(std::span<cha
                     stdin_->cancel();
             });
         }
-        size = co_await stdin_->async_read_some(asio::buffer(chunk.data(), chunk.size()),
+        size = co_await stdin_->async_read_some(asio::buffer(chunk_),
                                                 asio::redirect_error(asio::use_awaitable, fault));
         if (fault == asio::error::operation_aborted && !is_stopped())
             co_return std::nullopt;
@@ -227,9 +263,9 @@ asio::awaitable<std::optional<std::size_t>> input_loop::read_stdin(std::span<cha
         co_await asio::post(executor_, asio::use_awaitable);
         if (reports_pause && does_stdin_pause())
             co_return std::nullopt;
-        size = read_some(STDIN_FILENO, chunk, fault).size();
+        size = read_some(STDIN_FILENO, chunk_, fault).size();
     }
-    if (fault && !is_stopped()) {
+    if (fault && (is_file_ || !is_stopped())) {
         error_ =
             advice{std::format("cannot read stdin: {}", fault.message()), {}, exit_code::no_input};
         stop();
@@ -237,21 +273,28 @@ asio::awaitable<std::optional<std::size_t>> input_loop::read_stdin(std::span<cha
     co_return size;
 }
 
+tracked_task input_loop::track_listed_task(std::uint64_t number) const {
+    tracked_task task{.number = number, .line = number};
+    if (options_.input == input_kind::files) {
+        task.file = options_.files.at(number - 1);
+        task.rejected = task.file + "\n";
+    } else {
+        task.rejected = add_frame(options_.bodies.at(number - 1), options_.reading.records);
+    }
+    return task;
+}
+
 input_task input_loop::load_listed_task(std::uint64_t number, std::string& body) const {
     const record_options& records = options_.reading.records;
-    input_task task{.tracked = {.number = number, .line = number},
-                    .content = {.line = number},
-                    .movable_body = &body};
+    input_task task{
+        .tracked = track_listed_task(number), .content = {.line = number}, .movable_body = &body};
     std::error_code fault;
     if (options_.input == input_kind::files) {
         const std::string& path = options_.files.at(number - 1);
         task.content.file = path;
-        task.tracked.file = path;
-        task.tracked.rejected = path + "\n";
         fault = read_file(path, records.size_max, body);
     } else {
         body = options_.bodies.at(number - 1);
-        task.tracked.rejected = add_frame(body, records);
         if (body.size() > records.size_max)
             fault = std::make_error_code(std::errc::file_too_large);
     }

@@ -2,6 +2,7 @@
 
 #include <commands/producer/options.hpp>
 #include <commands/producer/tracked_task.hpp>
+#include <common/console/repeat_filter.hpp>
 #include <common/console/reporter.hpp>
 #include <common/input/json_task.hpp>
 #include <common/io/descriptor.hpp>
@@ -17,6 +18,7 @@
 #include <optional>
 #include <span>
 #include <string>
+#include <vector>
 
 namespace taskwire::tools::producer {
 
@@ -40,7 +42,8 @@ struct input_task {
 /// What an input_loop feeds: the producer, or a dry run. Only `take` is required.
 struct task_sink {
     std::function<void(input_task&)> take;
-    /// Receives an oversized record piece by piece, after `take` has received the refusal.
+    /// Receives an oversized record piece by piece, after `take` has received the refusal. Leave it
+    /// empty unless the pieces are saved.
     std::function<asio::awaitable<void>(const record&)> take_piece = {};
 
     /// `await_room` is called only if `has_room` returns false, which avoids a coroutine per task.
@@ -69,6 +72,12 @@ class input_loop {
     /// rest of the input cannot be read. Call run() only once.
     asio::awaitable<std::optional<advice>> run(task_sink sink);
     void stop();
+    /// Feeds the tasks that run() has left to `sink`, so that it can save them. A pipe is not read
+    /// further, because it may never end. Returns the error if the rest cannot be read. Call it
+    /// after run(), or instead of it.
+    asio::awaitable<std::optional<advice>> feed_rest(task_sink sink);
+    /// Like stop(), and also ends feed_rest().
+    void abandon();
 
     /// The number of tasks in the input, if known. The tasks on stdin are counted only for a
     /// progress bar. Call this before run().
@@ -76,7 +85,7 @@ class input_loop {
     bool is_stopped() const { return state_ == state::stopped; }
     /// True if the sink has got all tasks.
     bool is_finished() const { return state_ == state::finished; }
-    bool is_all_read() const { return is_finished() || is_stdin_read_; }
+    bool is_all_read() const { return is_finished() || is_read_to_end_; }
     bool reads_pipe() const { return stdin_.has_value(); }
     /// The last line that the sink has received in full. Each BODY or file counts as a line.
     std::uint64_t last_line() const { return last_line_; }
@@ -88,12 +97,13 @@ class input_loop {
 
     asio::awaitable<void> feed_listed_tasks();
     asio::awaitable<void> feed_stdin();
+    asio::awaitable<void> feed_chunk();
     asio::awaitable<void> feed_records(std::span<const record> records);
-    asio::awaitable<std::optional<std::size_t>> read_stdin(std::span<char> chunk,
-                                                           bool reports_pause);
-    asio::awaitable<void> keep_last_line(input_reader& reader, std::span<char> chunk);
+    asio::awaitable<std::optional<std::size_t>> read_stdin(bool reports_pause);
+    asio::awaitable<void> keep_last_line();
     void report_held_lines(const record_batch& batch);
     std::string choose_remedy(const input_fault& fault) const;
+    tracked_task track_listed_task(std::uint64_t number) const;
     input_task load_listed_task(std::uint64_t number, std::string& body) const;
     input_task parse_record(const record& source);
     bad_record make_refusal(const tracked_task& task, std::error_code fault) const;
@@ -103,10 +113,16 @@ class input_loop {
     reporter& log_;
     task_sink sink_;
     json_task_reader json_;
+    input_reader reader_;
+    std::vector<char> chunk_;
+    repeat_filter warnings_;
+    bool is_file_;              // stdin is a regular file
+    bool has_unparsed_ = false; // the reader holds lines until more input comes
     std::optional<status_flags_guard> stdin_flags_;
     std::optional<asio::posix::stream_descriptor> stdin_;
     state state_ = state::reading;
-    bool is_stdin_read_ = false; // stdin has been read to its end
+    bool is_read_to_end_ = false;
+    bool is_abandoned_ = false;
     std::uint64_t last_line_ = 0;
     std::uint64_t last_unparsed_line_ = 0;
     bool has_reported_held_lines_ = false;

@@ -10,8 +10,7 @@ namespace {
 std::string likely_cause(const stats::queue_status& queue) {
     if (!std::ranges::all_of(queue.workers, &worker_report::replies))
         return "a worker without --reply may have run them, or they were moved or purged";
-    return std::string("the workers may lack --reply, or the tasks were moved or purged") +
-           (queue.is_complete() ? "" : ", or wait for an unusual retry delay");
+    return "the workers may lack --reply, or the tasks were moved or purged";
 }
 
 } // namespace

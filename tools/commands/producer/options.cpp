@@ -95,7 +95,8 @@ option_group delivery_options(producer_options& out, raw_options& raw) {
          {"--max-errors", takes::number(out.errors_max), "Stop after N tasks have been refused"},
          {"--rejects", takes::text("FILE", out.rejects),
           "Save unconfirmed tasks in FILE, to publish them again later",
-          "With --wait, FILE also gets the tasks whose results are missing."},
+          "If the producer stops early, FILE also gets the rest of an input file, but not that of "
+          "a pipe. With --wait, it gets the tasks whose results are missing."},
          {"--print",
           takes::one_of("WHAT", out.print,
                         {{"id", print_choice::id}, {"json", print_choice::json}}),

@@ -68,7 +68,7 @@ int producer::run() {
     if (!options_.rejects.empty()) {
         rejects_.open(options_, strand_,
                       {[this](std::error_code why, const std::string& remedy) {
-                           report_.on_output_failure("the --rejects file", why.message(), remedy);
+                           report_.on_rejects_failure(why.message(), remedy);
                            changed_.now();
                        },
                        [this] { changed_.now(); }});
@@ -130,6 +130,8 @@ asio::awaitable<void> producer::work() {
         pool_.close(purpose::main);
     if (results_)
         co_await await_results(*results_);
+    if (rejects_.is_open())
+        co_await save_rest();
 }
 
 /// If the broker cannot be reached at the start, the address is probably wrong: the producer waits
@@ -214,22 +216,42 @@ asio::awaitable<void> producer::publish_input() {
                                    ? ""
                                    : report_.render_progress(watch_.is_connected(), width);
                     });
-    const task_sink sink{.take = [this](input_task& task) { take(task); },
-                         .take_piece = [this](const record& piece) { return take_piece(piece); },
-                         .has_room = [this](const input_task& task) { return has_room(task); },
-                         .await_room = [this](const input_task& task) { return await_room(task); },
-                         .start_batch = [this](const record_batch& batch) { rejects_.hold(batch); },
-                         .keeps_unsent = rejects_.keeps_unsent(),
-                         .rewrites_input = [this] { return rejects_.is_fed_again(); }};
-    const std::optional<advice> obstacle = co_await input_.run(sink);
+    const std::optional<advice> obstacle = co_await input_.run(make_sink());
     if (obstacle)
         report_.fail(*obstacle);
-    if (rejects_.has_unparsed())
-        says_.important_warning(
-            rejects_.is_fed_again()
-                ? "all unpublished lines remain in " + options_.rejects
-                : "the unpublished lines up to line " + std::to_string(input_.last_kept_line()) +
-                      " are saved in " + options_.rejects + "; any later ones are not");
+}
+
+task_sink producer::make_sink() {
+    task_sink sink{.take = [this](input_task& task) { take(task); },
+                   .has_room = [this](const input_task& task) { return has_room(task); },
+                   .await_room = [this](const input_task& task) { return await_room(task); }};
+    if (rejects_.is_open()) {
+        sink.take_piece = [this](const record& piece) { return take_piece(piece); };
+        sink.start_batch = [this](const record_batch& batch) { rejects_.hold(batch); };
+        sink.keeps_unsent = true;
+        sink.rewrites_input = [this] { return rejects_.is_fed_again(); };
+    }
+    return sink;
+}
+
+/// After an early stop, adds the unread input to --rejects, and waits for the reader of that file.
+asio::awaitable<void> producer::save_rest() {
+    ledger_.abandon_outcomes();
+    task_sink sink = make_sink();
+    sink.has_room = [this](const input_task&) { return !is_rejects_reader_behind(); };
+    sink.await_room = [this](const input_task&) -> asio::awaitable<void> {
+        while (is_rejects_reader_behind() && signals_.count() == 0)
+            co_await changed_.wait();
+    };
+    sink.end_batch = [this] {
+        if (report_.has_rejects_failed())
+            input_.abandon();
+    };
+    const std::optional<advice> obstacle = co_await input_.feed_rest(std::move(sink));
+    if (obstacle) // the cause of the stop decides the exit status
+        says_.error(obstacle->problem, obstacle->remedy);
+    if (signals_.count() == 0 || results_) // otherwise the reader has had its time
+        co_await await_end();
 }
 
 /// Who reads our output may take his time, until we are told to end.
@@ -257,7 +279,6 @@ asio::awaitable<void> producer::await_results(result_collector& results) {
     ledger_.abandon_results();
     results.stop_waiting();
     co_await results.replies().close();
-    co_await await_end(); // of a pipe that gets the --rejects
 }
 
 /// After a signal the confirms are still awaited, but --wait-timeout bounds the whole run.
@@ -283,6 +304,7 @@ void producer::on_closed(const close_reason& why) {
 }
 
 void producer::on_signal(int number) {
+    input_.abandon();
     stop();
     if (signals_.count() > 1)
         report_.on_second_signal(number);
@@ -309,14 +331,15 @@ int producer::finish() {
         if (output_->pending() > 0)
             report_.on_output_failure("stdout", nobody);
     }
+    const bool is_fed_again = rejects_.is_fed_again();
     // The old rejects may still be on their way through a pipe, or nothing may replace them.
     rejects_.finish(!input_.is_all_read() &&
                     (input_.reads_pipe() || ledger_.counts().settled() == 0));
     if (rejects_.pending() > 0)
-        report_.on_output_failure("the --rejects file", nobody);
+        report_.on_rejects_failure(nobody);
     if (rejects_.lost() > 0)
         report_.on_lost_rejects(rejects_.lost());
-    return report_.finish(input_, results);
+    return report_.finish(input_, results, is_fed_again);
 }
 
 } // namespace taskwire::tools::producer

@@ -56,6 +56,8 @@ class producer {
     asio::awaitable<void> open_publisher();
     asio::awaitable<void> change_channel();
     asio::awaitable<void> publish_input();
+    task_sink make_sink();
+    asio::awaitable<void> save_rest();
     asio::awaitable<void> await_end();
     asio::awaitable<void> await_results(result_collector& results);
     bool awaits_confirms() const;
@@ -66,6 +68,7 @@ class producer {
     int finish();
 
     // producer_tasks.cpp: the course of a task
+    bool is_rejects_reader_behind() const;
     bool has_room(const input_task& task) const;
     asio::awaitable<void> await_room(const input_task& task);
     void take(input_task& task);

@@ -16,6 +16,10 @@ constexpr std::size_t congestion_size = std::size_t{1} << 20U;
 
 } // namespace
 
+bool producer::is_rejects_reader_behind() const {
+    return rejects_.pending() >= congestion_size;
+}
+
 bool producer::has_room(const input_task& task) const {
     return !lacks_delay_queue(task.content.overrides) && !is_full(task.content.body.size());
 }
@@ -30,7 +34,7 @@ asio::awaitable<void> producer::await_room(const input_task& task) {
 bool producer::is_full(std::size_t size) const {
     if (blocked_ || overdue_ || !doubtful_.is_empty() ||
         (results_ && !results_->replies().prepare()) ||
-        (output_ && output_->pending() >= congestion_size) || rejects_.pending() >= congestion_size)
+        (output_ && output_->pending() >= congestion_size) || is_rejects_reader_behind())
         return true;
     return ledger_.outstanding() > 0 &&
            (ledger_.outstanding() >= options_.window_count ||
@@ -84,10 +88,8 @@ void producer::take(input_task& task) {
 /// Writes a piece of an oversized record to the --rejects file. That file is in input order, so all
 /// earlier tasks are settled first.
 asio::awaitable<void> producer::take_piece(const record& piece) {
-    if (!rejects_.is_open())
-        co_return;
     while (awaits_confirms() || awaits_results() ||
-           (rejects_.pending() >= congestion_size && !input_.is_stopped()))
+           (is_rejects_reader_behind() && !input_.is_stopped()))
         co_await changed_.wait();
     if (results_) { // tasks that are no longer awaited must be written first
         ledger_.abandon_outcomes();

@@ -95,7 +95,7 @@ void rejects_file::hold(const record_batch& batch) {
         unparsed_.clear();
     }
     hold_records(batch);
-    if (keeps_unsent() && batch.unparsed.size() > unparsed_.size())
+    if (is_from_pipe_ && batch.unparsed.size() > unparsed_.size())
         hold_unparsed(batch);
 }
 
@@ -192,7 +192,7 @@ void rejects_file::detach() {
 }
 
 void rejects_file::finish(bool needs_old) {
-    if (has_unparsed())
+    if (!unparsed_.empty())
         write_to_stream(unparsed_);
     if (to_)
         to_->finish(last_patience);

@@ -34,15 +34,12 @@ class rejects_file {
               handlers tell);
     bool is_open() const { return to_ || kept_; }
 
-    /// A pipe does not give again what was read from it: what is not sent belongs here, too.
-    bool keeps_unsent() const { return is_open() && is_from_pipe_; }
     /// True if the pipe has given what FILE held before, so FILE also keeps what was not read.
     bool is_fed_again() const { return is_from_pipe_ && kept_ && kept_->is_fed_again(); }
 
     /// A preamble, such as a CSV header, is kept if any task is. Unparsed lines from a pipe are
     /// kept until a later batch has parsed them.
     void hold(const record_batch& batch);
-    bool has_unparsed() const { return !unparsed_.empty(); }
     void remember(const record& from, tracked_task& task);
     void settle(const tracked_task& task, bool is_confirmed);
     /// A piece of a record that is too large for memory. All earlier tasks must be settled.

@@ -78,13 +78,18 @@ void run_report::on_interrupted(advice cause, bool is_fatal) {
     if (is_fatal)
         fail(cause);
     else
-        log_.error(cause.problem, run_again);
+        log_.error(cause.problem, options_.rejects.empty() ? run_again : "");
 }
 
 void run_report::on_output_failure(std::string_view output, std::string_view cause,
                                    std::string_view remedy) {
     end_.output_failed = true;
     log_.error(std::format("cannot write to {}: {}", output, cause), remedy);
+}
+
+void run_report::on_rejects_failure(std::string_view cause, std::string_view remedy) {
+    has_rejects_failed_ = true;
+    on_output_failure("the --rejects file", cause, remedy);
 }
 
 void run_report::on_lost_rejects(std::uint64_t count) {
@@ -117,25 +122,49 @@ std::string run_report::render_progress(bool is_connected, std::size_t width) {
 std::string run_report::describe_unread(std::uint64_t last_line) const {
     if (total_ && options_.input != input_kind::standard_input)
         return std::format("stopped; {} not sent", count_of(*total_ - last_line));
-    if (const std::uint64_t unsent = ledger_.counts().unsent; unsent > 0)
-        return std::format("stopped; {} that had been read can be found in {}; the input after "
-                           "line {} was not read",
-                           count_of(unsent), options_.rejects, last_line);
     return last_line > 0 ? std::format("stopped after line {}; the rest was not sent", last_line)
                          : "stopped before the first line; nothing was sent";
 }
 
-int run_report::finish(const input_loop& input, const result_counts& results) {
+/// Publishing the --rejects file must complete the input, or the user must learn that it does not.
+void run_report::report_saved_rest(const input_loop& input, bool is_fed_again) {
+    const std::string& file = options_.rejects;
+    const std::uint64_t unsent = ledger_.counts().unsent;
+    const std::uint64_t last_line = input.last_kept_line();
+    if (has_rejects_failed_)
+        log_.important_warning(std::format(
+            "stopped; saving has failed, so the rest of the input is missing from {}", file));
+    else if (input.is_all_read() && unsent > 0)
+        log_.info(std::format("stopped; {} not sent, and saved in {}", count_of(unsent), file));
+    else if (input.is_all_read())
+        log_.info("stopped at the end of the input");
+    else if (last_line == 0)
+        log_.important_warning(
+            std::format("stopped before the first task; none of the input was added to {}", file));
+    else if (is_fed_again)
+        log_.important_warning("stopped; all unpublished lines remain in " + file);
+    else if (options_.input != input_kind::standard_input)
+        log_.important_warning(
+            std::format("{}, and missing from {}", describe_unread(last_line), file));
+    else
+        log_.important_warning(std::format("stopped; the unpublished lines up to line {} are saved "
+                                           "in {}; any later ones are missing from it",
+                                           last_line, file));
+}
+
+int run_report::finish(const input_loop& input, const result_counts& results, bool is_fed_again) {
     const task_counts& counts = ledger_.counts();
     end_.counts = counts;
     end_.input_finished = input.is_finished();
     end_.results = results;
     const int status = exit_status(end_);
     log_.line().erase();
+    if (!input.is_finished() && !options_.rejects.empty())
+        report_saved_rest(input, is_fed_again);
+    else if (!input.is_finished() && started_at_)
+        log_.info(describe_unread(input.last_line()));
     if (!started_at_)
         return status;
-    if (!input.is_finished())
-        log_.info(describe_unread(counts.unsent > 0 ? input.last_kept_line() : input.last_line()));
     if (repeated_count_ > 0)
         log_.warning(std::format("{} had to be published again, and may run twice",
                                  count_of(repeated_count_)));

@@ -43,21 +43,24 @@ class run_report {
     void on_interrupted(advice cause, bool is_fatal);
     void on_output_failure(std::string_view output, std::string_view cause,
                            std::string_view remedy = {});
+    void on_rejects_failure(std::string_view cause, std::string_view remedy = {});
     void on_lost_rejects(std::uint64_t count);
     void on_first_signal();
     void on_second_signal(int number) { end_.second_signal = number; }
 
     bool has_started() const { return started_at_.has_value(); }
     bool has_failed() const { return end_.fault.has_value(); }
+    bool has_rejects_failed() const { return has_rejects_failed_; }
     std::string render_progress(bool is_connected, std::size_t width);
-    /// Prints the summary, and returns the exit status.
-    int finish(const input_loop& input, const result_counts& results);
+    /// Prints the summary, and returns the exit status. For `is_fed_again`, see rejects_file.
+    int finish(const input_loop& input, const result_counts& results, bool is_fed_again);
 
   private:
     using clock = std::chrono::steady_clock;
 
     void print_task_error(std::string_view problem, std::string_view remedy);
     std::string describe_unread(std::uint64_t last_line) const;
+    void report_saved_rest(const input_loop& input, bool is_fed_again);
 
     const producer_options& options_;
     const task_ledger& ledger_;
@@ -70,6 +73,7 @@ class run_report {
     std::uint64_t shown_ = 0;        // the number of settled tasks when progress was last shown
     std::uint64_t task_error_count_ = 0;
     std::uint64_t repeated_count_ = 0;
+    bool has_rejects_failed_ = false;
 };
 
 } // namespace taskwire::tools::producer

@@ -193,8 +193,9 @@ asio::awaitable<silence_watch::verdict> silence_watch::sample() {
 }
 
 void silence_watch::explain_silence(const stats::queue_status& queue) {
+    const bool lacks_worker = queue.is_paused != true && (queue.ready > 0U || queue.waiting > 0U);
     if (const std::string cause = stats::why_stalled(queue); !cause.empty())
-        log_.warning_once(cause + (queue.is_paused == true ? "" : " with --reply"));
+        log_.warning_once(cause + (lacks_worker ? " with --reply" : ""));
     for (const worker_report& each : queue.workers)
         if (!each.replies)
             log_.warning_once("--reply",

@@ -91,9 +91,11 @@ asio::awaitable<void> purge(session& session, stats::status_reader& reader,
         throw advice_error(
             {std::format("nothing was deleted: {}", joined(status.notes, "; ")), {}});
     if (!options.is_confirmed) {
-        const std::string question = std::format(
-            "{}\ndelete the {} tasks of '{}'?", stats::render_text(found),
-            spell_selection(options, status.ready, status.waiting, status.failed), status.queue);
+        const std::string question =
+            std::format("{}\ndelete the {} tasks of '{}'?", stats::render_text(found),
+                        spell_selection(options, status.ready.value_or(0) + status.held_back,
+                                        status.waiting, status.failed),
+                        status.queue);
         co_await session.require_confirmation(question, "nothing was deleted");
     }
     session.start_change("the tasks may still be deleted; check with taskwire status");

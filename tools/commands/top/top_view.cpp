@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <array>
+#include <cctype>
 #include <format>
 #include <functional>
 #include <numeric>
@@ -85,6 +86,14 @@ std::string spell_time_left(const trend& queue_trend) {
     return left ? format_duration(*left) : "-";
 }
 
+std::string lower_case(std::string_view heading) {
+    std::string result(heading);
+    std::ranges::transform(result, result.begin(), [](unsigned char each) {
+        return static_cast<char>(std::tolower(each));
+    });
+    return result;
+}
+
 /// Returns a sort key that is greater for a queue that needs attention more urgently.
 auto trouble_of(const queue_status& queue) {
     const bool is_unserved = queue.ready > 0U && queue.consumers == 0U && queue.workers.empty();
@@ -96,41 +105,50 @@ auto trouble_of(const queue_status& queue) {
                       has_sick_worker, queue.failed > 0U, is_unserved, queue.ready > 0U);
 }
 
+/// The columns of `taskwire status`, with rates before the last one. Their cells take only elements
+/// of `state.queues`.
+std::vector<queue_column> columns_with_rates(const top_state& state) {
+    using status = const queue_status&;
+    const auto trend_of = [&state](status queue) -> const trend& {
+        return state.trends[static_cast<std::size_t>(&queue - state.queues.data())];
+    };
+    std::vector<queue_column> columns = queue_columns();
+    columns.insert(
+        columns.end() - 1,
+        {{"IN", '>', [=](status each) { return spell_rate(trend_of(each).rate_in()); }},
+         {"OUT", '>', [=](status each) { return spell_rate(trend_of(each).rate_out()); }},
+         {"EMPTY IN", '>', [=](status each) { return spell_time_left(trend_of(each)); }}});
+    return columns;
+}
+
 /// Fits the queue table into `width`. Drops columns from the right, except the last, and then
 /// shortens the queue names, so that the last column, the queue's state, stays visible.
-std::vector<std::string> fit_queue_rows(std::vector<text_row> rows, std::size_t width) {
+std::vector<std::string> fit_queue_rows(std::vector<text_row> rows, std::string alignments,
+                                        std::size_t width) {
     constexpr std::size_t column_count_min = 3; // name, ready and state
     constexpr std::size_t name_width_min = 5;
     for (std::size_t name_width = width;;) {
-        const std::size_t column_count = rows.front().size();
-        std::vector<std::string> lines =
-            align_rows(rows, std::format("<{}<", std::string(column_count - 2, '>')));
+        std::vector<std::string> lines = align_rows(rows, alignments);
         if (join_lines(lines, width) == join_lines(lines) || name_width <= name_width_min)
             return lines;
-        name_width -= column_count == column_count_min ? 1 : 0;
+        if (alignments.size() > column_count_min)
+            alignments.erase(alignments.end() - 2);
+        else
+            --name_width;
         for (text_row& row : rows) {
-            if (column_count > column_count_min)
+            if (row.size() > alignments.size())
                 row.erase(row.end() - 2);
             cut_to_width(row.front(), name_width);
         }
     }
 }
 
-/// The queue table of `taskwire status`, with rates in place of the number of workers, because
-/// `top` lists the workers separately. If not all queues fit, those that need attention come first.
+/// The queue table has no column of workers, because `top` lists the workers separately. If not all
+/// queues fit, those that need attention come first.
 std::vector<std::string> queue_lines(const top_state& state, screen_size room) {
-    constexpr std::ptrdiff_t workers_column = 5;
-    std::vector<text_row> rows = queue_rows(state.queues);
-    for (std::size_t index = 0; index < rows.size(); ++index) {
-        const trend* const queue_trend = index == 0 ? nullptr : &state.trends[index - 1];
-        const text_row rates =
-            queue_trend == nullptr
-                ? text_row{"IN", "OUT", "EMPTY IN"}
-                : text_row{spell_rate(queue_trend->rate_in()), spell_rate(queue_trend->rate_out()),
-                           spell_time_left(*queue_trend)};
-        rows[index].insert(rows[index].erase(rows[index].begin() + workers_column), rates.begin(),
-                           rates.end());
-    }
+    std::vector<queue_column> columns = columns_with_rates(state);
+    std::erase_if(columns, [](const queue_column& each) { return each.heading == "WORKERS"; });
+    std::vector<text_row> rows = queue_rows(columns, state.queues);
     std::vector<std::size_t> order(state.queues.size());
     std::iota(order.begin(), order.end(), 0);
     if (rows.size() >= room.height)
@@ -140,7 +158,7 @@ std::vector<std::string> queue_lines(const top_state& state, screen_size room) {
     std::vector<text_row> sorted{rows.front()};
     for (const std::size_t index : order)
         sorted.push_back(std::move(rows[index + 1]));
-    return fit_queue_rows(std::move(sorted), room.width);
+    return fit_queue_rows(std::move(sorted), alignments_of(columns), room.width);
 }
 
 /// Ends each truncated line with an ellipsis, so that part of an id is not taken for a whole id.
@@ -265,16 +283,16 @@ std::vector<std::string> render_screen(const top_state& state, screen_size size,
 std::string render_plain(const top_state& state) {
     if (!state.outage.empty())
         return std::format("{} {}\n", state.time, state.outage);
-    const std::vector<text_row> rows = queue_rows(state.queues);
+    const std::vector<queue_column> columns = columns_with_rates(state);
     std::string result;
-    for (std::size_t index = 0; index < state.queues.size(); ++index) {
-        const text_row& cells = rows[index + 1];
-        const trend& queue_trend = state.trends[index];
-        result += std::format("{} {}: {}; ready {}, running {}, waiting {}, failed {}, workers {}; "
-                              "in {}, out {}, empty in {}\n",
-                              state.time, cells[0], cells[6], cells[1], cells[2], cells[3],
-                              cells[4], cells[5], spell_rate(queue_trend.rate_in()),
-                              spell_rate(queue_trend.rate_out()), spell_time_left(queue_trend));
+    for (const queue_status& queue : state.queues) {
+        result += std::format("{} {}: {}", state.time, queue.queue, columns.back().cell_of(queue));
+        for (const queue_column& each : std::span(columns).subspan(1, columns.size() - 2)) {
+            const bool starts_group = each.heading == "READY" || each.heading == "IN";
+            result += std::format("{} {} {}", starts_group ? ';' : ',', lower_case(each.heading),
+                                  each.cell_of(queue));
+        }
+        result += '\n';
     }
     return result;
 }

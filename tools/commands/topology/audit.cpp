@@ -93,7 +93,7 @@ asio::awaitable<void> audit::inspect() {
 asio::awaitable<std::vector<planned_queue>> audit::plan() {
     const broker_facts facts = co_await broker_facts_of(client_);
     std::vector<planned_queue> result;
-    const auto times = with_delay_queue_times(options_.retries.times);
+    const auto times = retry_queue_times(options_.retries.times);
     const auto add = [&result](planned_queue next) {
         if (std::ranges::count(result, next.name(), &planned_queue::name) == 0)
             result.push_back(std::move(next));
@@ -257,11 +257,13 @@ asio::awaitable<std::vector<audit::rung>> audit::find_unused(std::string queue) 
         const auto listing = co_await stats::vhost_listing::read(*api_, prefixes);
         std::ranges::copy(listing.timer_queues_of(queue), std::back_inserter(names));
     } else {
-        for (const auto time : with_delay_queue_times(with_round_delays(options_.former_delays)))
+        auto delays = with_round_delays(options_.former_delays);
+        delays.append_range(options_.retries.times);
+        for (const auto time : with_delay_queue_times(delays))
             for (const retry_priority priority : priorities_of(options_))
                 names.push_back(retry_queue_name(queue, time, priority));
     }
-    for (const auto time : with_delay_queue_times(options_.retries.times)) {
+    for (const auto time : retry_queue_times(options_.retries.times)) {
         std::erase(names, retry_queue_name(queue, time));
         std::erase(names, retry_queue_name(queue, time, retry_priority::high));
     }

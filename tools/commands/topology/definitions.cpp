@@ -33,18 +33,19 @@ std::string render_definitions(const std::vector<planned_queue>& queues, const s
     return all.dump(2, ' ', false, nlohmann::ordered_json::error_handler_t::replace) + "\n";
 }
 
-/// rabbitmqctl may run as another user, in another folder, and not every version reads stdin. A
-/// worker itself declares leases and the queue of the roll call, and a producer its reply queue. A
-/// worker asks how many tasks a rung holds: by basic.get if it seems to be empty, and from
-/// RabbitMQ 4.3 on only who has a right on a queue may ask at all
-/// (check_any_resource_access_permitted in rabbit_channel.erl).
+/// The definitions go through a file, because rabbitmqctl may run as another user, and not every
+/// version reads stdin. The permissions cover:
+/// - configure on the work queue, because only a declaration reveals a queue's arguments;
+/// - configure on the queues that the tools declare while they run, such as leases;
+/// - read on the retry queues, because a count of zero is verified with basic.get, and because
+///   RabbitMQ 4.3 answers a passive declare only if the user has some permission on the queue.
 std::string render_commands(const std::vector<planned_queue>& queues, const tenant& whose) {
     std::vector<std::string> configured;
     std::vector<std::string> read;
     for (const auto& [work, failed] : whose.queues) {
         const std::string queue = quoted_for_pattern(work);
         configured.push_back(
-            std::format(R"(^{}\.((lease|reply)\..+|roll-call|paused|schedule)$)", queue));
+            std::format(R"(^{}(\.((lease|reply)\..+|roll-call|paused|schedule))?$)", queue));
         read.push_back(
             std::format(R"(^({0}|{1}|{0}\.((retry|lease|reply)\..+|roll-call|schedule))$)", queue,
                         quoted_for_pattern(failed)));
@@ -72,8 +73,6 @@ cat >"$file" <<'END'
 rabbitmqctl import_definitions "$file"
 rm "$file"
 
-# The permissions below cannot read a queue's properties, so start workers with --ordinary-queues,
-# unless a queue is auto-delete, expires, or has a single active consumer.
 # The permissions that taskwire needs. They would replace the user's others in this vhost:
 # {}
 )",

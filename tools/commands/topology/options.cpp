@@ -56,7 +56,8 @@ option_group action_options(topology_options& out, bool& prunes) {
          {"--prune", takes::nothing(prunes), "List unused retry queues; with --yes, delete them"},
          {"--old", takes::parsed("TIMES", out.former_delays, parse_former),
           "With --prune, also check the queues of an earlier --retry",
-          "Without --api-url, --prune finds only those with common delays by itself."},
+          "Up to version 0.8.0, workers also created queues for delays that are not round. Without "
+          "--api-url, --prune does not find those by itself."},
          {"-y,--yes", takes::nothing(out.is_confirmed), "Let --prune delete queues",
           "Stop all producers and workers first."},
          {"--settle", takes::time(out.settle_time), "Time between the two checks of --prune",

@@ -37,7 +37,7 @@ std::optional<std::pair<queue_role, std::string>> classify(const management::que
         return {{queue_role::work, name}};
     if (name == owner.failed)
         return {{queue_role::failed, name}};
-    if (is_lease_of(owner.work, name))
+    if (is_lease_of(owner.work, name) && is_timer_queue(name))
         return {{queue_role::lease, owner.work + ".lease.*"}};
     if (is_timer_queue(name) && owner_of(name) == owner.work)
         return {{queue_role::retry, owner.work + ".retry.*"}};
@@ -186,7 +186,7 @@ std::string describe_cause(const std::string& headline, const cause& found) {
 
 void audit_queue_limit(const std::vector<planned_queue>& planned, const vhost_facts& vhost,
                        policy_report& report) {
-    constexpr std::size_t temporary_count = 3; // a roll-call queue, a lease queue, a reply queue
+    constexpr std::size_t temporary_count = 4; // for the roll call, a lease, its marker, replies
     std::size_t needed = vhost.queues.size() + temporary_count;
     for (const planned_queue& each : planned)
         if (std::ranges::count(vhost.queues, each.name(), &management::queue_info::name) == 0)

@@ -43,9 +43,9 @@ command_table table_of(wait_options& out) {
                         "If a consumer does not answer the roll call, or the broker becomes "
                         "unreachable, it cannot know. It then says so, and keeps waiting.",
                         "If a worker has ended before this command starts, repeat its "
-                        "--failed-queue. Without --api-url, its leases are not seen, and you must "
-                        "repeat its --retry unless the delays are round numbers."},
-        .common_options = {"--timeout", "--retry", "--url", "--api-url"},
+                        "--failed-queue. From RabbitMQ 4.3 on, a quorum queue can hold back tasks "
+                        "that only --api-url reveals."},
+        .common_options = {"--timeout", "--url", "--api-url"},
         .statuses =
             with_usual_statuses({{"0", "The work is done."},
                                  {"1", "The work is done, but a failed queue is not empty."},
@@ -82,6 +82,10 @@ std::string describe_progress(const std::vector<stats::queue_status>& queues) {
             result += std::format("; {} is paused", each.queue);
         else if (each.ready > 0U && each.total(&worker_report::slots) == 0U)
             result += std::format("; {} has no worker", each.queue);
+        else if (each.held_back > 0)
+            result += std::format("; {} has {} held back", each.queue, each.held_back);
+        else if (each.may_have_lost_lease())
+            result += std::format("; {} may have a task in a lease", each.queue);
     return result;
 }
 

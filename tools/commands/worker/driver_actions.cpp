@@ -5,6 +5,8 @@
 
 #include <asio/co_spawn.hpp>
 
+#include <algorithm>
+#include <cassert>
 #include <exception>
 #include <utility>
 #include <variant>
@@ -136,15 +138,17 @@ asio::awaitable<scheduling::lease_answer> driver::lease_step(action::lease reque
 
 void driver::execute(const action::delete_lease& request) {
     using scheduling::removal;
-    spawn(queues_.front().leases.remove(request.queue), // any lease_client can delete it
-          [this, queue = request.queue](const std::optional<error>& fault) {
-              const bool is_refused = fault && fault->code() == reply_code::access_refused;
-              const removal result = !fault       ? removal::done
-                                     : is_refused ? removal::refused
-                                                  : removal::failed;
-              call(&scheduler::on_lease_deleted, queue, result,
-                   std::string(fault ? fault->what() : ""));
-          });
+    const auto owner = std::ranges::find_if(
+        queues_, [&](const work_queue& each) { return is_lease_of(each.name, request.queue); });
+    assert(owner != queues_.end());
+    spawn(owner->leases.remove(request.queue), [this, queue = request.queue](
+                                                   const std::optional<error>& fault) {
+        const bool is_refused = fault && fault->code() == reply_code::access_refused;
+        const removal result = !fault       ? removal::done
+                               : is_refused ? removal::refused
+                                            : removal::failed;
+        call(&scheduler::on_lease_deleted, queue, result, std::string(fault ? fault->what() : ""));
+    });
 }
 
 } // namespace taskwire::tools::worker

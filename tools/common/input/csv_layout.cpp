@@ -305,8 +305,9 @@ class layout_finder {
                                                    "that line is a task, give --no-header",
                                                    header.line));
         }
-        if (!options_.header_line && starts_with_data(table))
-            fail(std::format("line {}: the header looks like data", header.line),
+        if (const std::string* const cell = options_.header_line ? nullptr : find_data_cell(table))
+            fail(std::format("line {}: the header looks like data, because of its cell {}",
+                             header.line, quoted_name(trimmed(*cell))),
                  std::format("if it is a task, give --no-header; if it is the header, give "
                              "--header-line {}; if it is a title, give the header's line",
                              header.line));

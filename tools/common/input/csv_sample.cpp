@@ -249,16 +249,18 @@ bool has_number(const sample_row& row) {
     return std::ranges::any_of(row.cells, is_numeric) && !lists_years(row);
 }
 
-bool starts_with_data(std::span<const sample_row> rows) {
-    if (has_number(rows.front()))
-        return !is_pandas_default(rows.front());
+const std::string* find_data_cell(std::span<const sample_row> rows) {
     const std::vector<std::string>& cells = rows.front().cells;
+    if (has_number(rows.front()))
+        return is_pandas_default(rows.front()) ? nullptr
+                                               : &*std::ranges::find_if(cells, is_numeric);
     for (const sample_row& row : rows.subspan(1))
         for (std::size_t column = 0; column < std::min(cells.size(), row.cells.size()); ++column)
             if (row.cells[column] != cells[column] &&
                 is_path(trimmed(cells[column]), trimmed(row.cells[column])))
-                return true;
-    return std::ranges::any_of(cells, is_address);
+                return &cells[column];
+    const auto address = std::ranges::find_if(cells, is_address);
+    return address == cells.end() ? nullptr : &*address;
 }
 
 bool has_one_value(const sample_row& row) {

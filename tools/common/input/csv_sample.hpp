@@ -59,8 +59,8 @@ bool may_be_column_of_lists(const csv_sample& sample, std::size_t index);
 /// True if a cell is a number, a date or a time. A series of years does not count.
 bool has_number(const sample_row& row);
 
-/// True if the first row has a number, a URL, a mail address or a path.
-bool starts_with_data(std::span<const sample_row> rows);
+/// Returns a cell of the first row that is a number, a URL, a mail address or a path, or null.
+const std::string* find_data_cell(std::span<const sample_row> rows);
 
 bool has_one_value(const sample_row& row);
 

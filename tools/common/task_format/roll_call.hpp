@@ -118,6 +118,8 @@ struct worker_report {
     /// reply_queue_key().
     std::map<std::string, std::uint64_t> unanswered = {};
     std::optional<cancel_progress> cancel = {};
+
+    bool runs_leased_task() const { return running > 0 && !lease_queues.empty(); }
 };
 
 /// Returns the last_line() of `output`, shortened and made printable.

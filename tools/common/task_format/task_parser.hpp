@@ -40,9 +40,8 @@ std::uint64_t lease_turn_of(const delivery& task);
 /// True if the task has come from a retry queue.
 bool has_waited(const delivery& task);
 
-/// This header stores the result of end_of_wait() on a copy of a waiting task, if the copy's
-/// `expiration` no longer covers the whole wait. Like all x-death headers, this header is dropped
-/// from later copies.
+/// When a copy that has replaced a task in its queue expires, because its `expiration` is only the
+/// time that was left. Like all x-death headers, this header is dropped from later copies.
 inline constexpr std::string_view wait_end_header = "x-death-leaves-at";
 
 /// When a task that was read from a retry queue should leave that queue; nothing if the message

@@ -116,11 +116,6 @@ asio::awaitable<void> move_target::inspect(client main_client) {
         rejects_when_full_ = overflow->as_string().value_or("").starts_with("reject-publish");
     if (const auto limit = found.arguments.find("x-max-length"))
         limit_ = limit->as_integer();
-    // Earlier releases declared classic queues that dead-letter their oldest tasks when full.
-    const auto target = found.arguments.find("x-dead-letter-routing-key");
-    const bool may_be_older = !limit_ && target && target->as_string() == failed_queue_of(queue_);
-    if (!rejects_when_full_ && (!found.traits.is_complete || may_be_older))
-        rejects_when_full_ = co_await is_used_by_taskwire(control_, queue_, found.arguments);
     if (!found.may_be_stream)
         co_return;
     try {

@@ -13,7 +13,6 @@ namespace taskwire::tools::admin {
 /// arguments or the management API reveal:
 ///
 /// - A queue without a length limit, or that rejects tasks when it is full, takes any group.
-///   So does a queue that taskwire uses, if its arguments cannot be read.
 /// - A queue with a known length limit is filled up to that limit.
 /// - Any other queue may have a limit from a policy, which AMQP does not show. Without readers,
 ///   the queue gets one task at a time, and its length must grow each time. Readers shorten the

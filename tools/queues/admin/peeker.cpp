@@ -25,6 +25,13 @@ bool would_gain_crashes(const delivery& task) {
 
 void choose_return_mode(reporter& log, bool copies, const source_queue& source,
                         browse::pass_plan& plan) {
+    // Under a policy with delayed retries, a requeue would hide failed tasks from their replay.
+    if (source.is_ours && source.requeues.is_like_ours() &&
+        plan.keeping.copy == browse::copy_to_keep) {
+        if (!source.requeues.is_counted())
+            plan.on_alarm = browse::alarm_rule::requeue;
+        return;
+    }
     if (!source.requeues.is_counted() && !copies) {
         // On a classic queue, even one requeue looks like a crash.
         if (!source.requeues.is_classic())
@@ -47,7 +54,7 @@ void choose_return_mode(reporter& log, bool copies, const source_queue& source,
             {std::format(
                  "'{}' was not read, because copies of its tasks would start their wait again",
                  source.name),
-             "taskwire status counts these tasks; from RabbitMQ 4.3 on, peek needs no copies",
+             "taskwire status counts these tasks, and peek --retries QUEUE lists the retries",
              exit_code::configuration});
     if (!source.is_ours && !copies)
         throw advice_error(
@@ -79,9 +86,9 @@ std::string peeker::describe_changes() {
         return pass_.may_have_reordered() ? "; the order may have changed" : "";
     if (const auto count = pass_.reader().count();
         count && copied >= *count && pass_.reader().read() > *count)
-        return "; all were copied, which restarts any TTL; new tasks may have changed the order";
+        return "; all were copied; new tasks may have changed the order";
     if (copied >= ready_count())
-        return "; all were copied in order, which restarts any TTL (see peek --quick)";
+        return "; all were copied in order, which restarts a TTL from a policy (see peek --quick)";
     return std::format("; {} moved to the end of the queue{}", grouped(copied), reorder_reason_);
 }
 
@@ -149,14 +156,14 @@ asio::awaitable<void> peeker::visit(browse::read_task task) {
 }
 
 /// Decides whether to copy the whole queue to keep its order. The tasks in held_ serve as a sample,
-/// to estimate the queue's size and whether its tasks have a TTL.
+/// to estimate the queue's size and whether copies would restart a TTL.
 void peeker::decide_return_mode() {
     bool is_copy_needed = false;
     bool has_ttl = has_queue_ttl_;
     std::uint64_t bytes = 0;
     for (const browse::read_task& each : held_) {
         is_copy_needed |= needs_copy(each.message);
-        has_ttl |= each.message.properties().expiration.has_value();
+        has_ttl |= each.message.properties().expiration && !browse::expiry_of(each.message);
         bytes += each.message.size();
     }
     return_mode_ = return_mode::each_alone;

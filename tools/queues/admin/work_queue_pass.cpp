@@ -23,7 +23,9 @@ message_copy copy_for_work_queue(const delivery& task, std::string_view login) {
         note.ran_for.emplace(0);
     task_copy copy(task.properties(), note, "", login);
     copy.note_delay(delay_of(task, std::chrono::system_clock::now()).note);
-    return copy.message();
+    message_copy result = copy.message();
+    browse::keep_expiry(result, task);
+    return result;
 }
 
 /// Another application's queue may hold work, or dead letters.
@@ -82,6 +84,27 @@ std::string failed_queue_named_in(const table& arguments, const std::string& que
     const auto target = text_argument(arguments, "x-dead-letter-routing-key");
     const bool is_like_ours = has_arguments_like_ours(arguments) && !is_timer_queue(queue);
     return target && is_like_ours ? std::string(*target) : failed_queue_of(queue);
+}
+
+/// True if taskwire has declared the failed queue of `queue`, or a worker has used its roll call.
+asio::awaitable<bool> is_used_by_taskwire(control_channel& control, std::string queue,
+                                          table arguments) {
+    const broker_facts facts = co_await control.facts();
+    const std::string failed = failed_queue_named_in(arguments, queue);
+    bool is_used = co_await is_our_failed_queue(control, failed, facts);
+    try {
+        if (!is_used) {
+            stats::roll_call_locator locator(control);
+            const stats::roll_call_site site = co_await locator.locate(queue);
+            is_used = site.is_in_use();
+        }
+    } catch (const error& fault) {
+        if (!is_channel_error(fault))
+            throw;
+    }
+    if (!is_used && failed != queue && failed != failed_queue_of(queue))
+        is_used = co_await is_our_failed_queue(control, failed_queue_of(queue), facts);
+    co_return is_used;
 }
 
 browse::limit_effect limit_effect_of(queue_kind kind, const queue_inspection& found) {
@@ -169,26 +192,6 @@ examine_queue(client main_client, control_channel& control, std::string queue) {
     source.requeues = browse::requeue_rule(limit_effect_of(kind, found), facts);
     source.arguments = found.arguments;
     co_return source;
-}
-
-asio::awaitable<bool> is_used_by_taskwire(control_channel& control, std::string queue,
-                                          table arguments) {
-    const broker_facts facts = co_await control.facts();
-    const std::string failed = failed_queue_named_in(arguments, queue);
-    bool is_used = co_await is_our_failed_queue(control, failed, facts);
-    try {
-        if (!is_used) {
-            stats::roll_call_locator locator(control);
-            const stats::roll_call_site site = co_await locator.locate(queue);
-            is_used = site.is_in_use();
-        }
-    } catch (const error& fault) {
-        if (!is_channel_error(fault))
-            throw;
-    }
-    if (!is_used && failed != queue && failed != failed_queue_of(queue))
-        is_used = co_await is_our_failed_queue(control, failed_queue_of(queue), facts);
-    co_return is_used;
 }
 
 option unchecked_option(bool& out) {

@@ -30,10 +30,6 @@ examine_queue(client main_client, control_channel& control, std::string queue);
 /// as a quorum work queue, or as a failed queue with the usual name.
 asio::awaitable<queue_inspection> inspect_usual_queue(control_channel& control, std::string queue);
 
-/// True if taskwire has declared the failed queue of `queue`, or a worker has used its roll call.
-asio::awaitable<bool> is_used_by_taskwire(control_channel& control, std::string queue,
-                                          table arguments);
-
 /// The option --unchecked, which turns off the checks of a pass and of a move_target.
 option unchecked_option(bool& out);
 

@@ -5,6 +5,7 @@
 #include <asio/redirect_error.hpp>
 
 #include <utility>
+#include <vector>
 
 namespace taskwire::tools {
 
@@ -151,22 +152,30 @@ asio::awaitable<reply<spec::queue::declare>> control_channel::declare(timed_decl
 }
 
 asio::awaitable<got> control_channel::get(std::string_view queue,
-                                          std::function<bool(const delivery&)> should_take) {
+                                          std::function<bool(const delivery&)> should_take,
+                                          std::size_t count_max) {
     const async_mutex::guard turn = co_await open_alone();
     try {
         const spec::basic::get question{.queue = queue};
         const publisher sender = publisher_; // close() may reset publisher_ meanwhile
-        got oldest = co_await sender.request(question);
-        if (!oldest.empty) {
-            if (should_take(oldest.message))
-                co_await sender.ack(oldest.message);
-            else
-                co_await sender.nack(oldest.message, true);
-            // The broker answers this request only after it has processed the ack or nack.
-            const spec::basic::qos barrier{.prefetch_count = 1};
-            co_await sender.request(barrier);
+        std::vector<got> fetched;
+        while (fetched.size() < count_max) {
+            got next = co_await sender.request(question);
+            if (next.empty)
+                break;
+            fetched.push_back(std::move(next));
         }
-        co_return oldest;
+        if (fetched.empty())
+            co_return got{};
+        for (const got& each : fetched)
+            if (should_take(each.message))
+                co_await sender.ack(each.message);
+            else
+                co_await sender.nack(each.message, true);
+        // The broker answers this request only after it has processed the acks and nacks.
+        const spec::basic::qos barrier{.prefetch_count = 1};
+        co_await sender.request(barrier);
+        co_return std::move(fetched.front());
     } catch (...) {
         publisher_ = {};
         throw;

@@ -60,10 +60,12 @@ class control_channel {
         }
     }
     asio::awaitable<reply<spec::queue::declare>> declare(timed_declare declaration);
-    /// Fetches the oldest message of a queue. Acknowledges it if `should_take` returns true, and
-    /// otherwise requeues it. Returns once the broker has processed the ack or nack.
+    /// Fetches up to `count_max` messages of a queue. Acknowledges those for which `should_take`
+    /// returns true, and requeues the others. Returns the oldest, once the broker has processed the
+    /// acks and nacks.
     asio::awaitable<got> get(std::string_view queue,
-                             std::function<bool(const delivery&)> should_take);
+                             std::function<bool(const delivery&)> should_take,
+                             std::size_t count_max = 1);
     asio::awaitable<broker_facts> facts();
 
     /// A callback for when the broker's queue limit is reached. It deletes a queue that the tool

@@ -1,5 +1,7 @@
 #include <queues/broker/related_queues.hpp>
 
+#include <common/task_format/lease_markers.hpp>
+#include <common/task_format/retry_delays.hpp>
 #include <common/task_format/roll_call.hpp>
 
 #include <utility>
@@ -8,14 +10,7 @@ namespace taskwire::tools {
 
 std::vector<std::chrono::milliseconds>
 with_round_delays(std::vector<std::chrono::milliseconds> delays) {
-    using namespace std::chrono_literals;
-    delays.insert(delays.end(), {100ms, 200ms, 250ms, 500ms});
-    for (const int count : {1, 2, 3, 4, 5, 6, 8, 10, 12, 15, 20, 25, 30, 40, 45, 90}) {
-        delays.push_back(count * 1s);
-        delays.push_back(count * 1min);
-    }
-    for (const int count : {1, 2, 3, 4, 5, 6, 8, 10, 12, 24, 48, 72, 168})
-        delays.push_back(count * 1h);
+    delays.append_range(round_delays());
     return delays;
 }
 
@@ -47,7 +42,8 @@ std::string owner_of(const std::string& name) {
         return stem.substr(0, stem.rfind(stem.ends_with(".lease") ? ".lease" : ".retry"));
     }
     for (const std::string& suffix :
-         {failed_queue_of(""), schedule_queue_of(""), roll_call_queue_of(""), standby_queue_of("")})
+         {failed_queue_of(""), marker_queue_of(""), schedule_queue_of(""), roll_call_queue_of(""),
+          standby_queue_of("")})
         if (name.ends_with(suffix))
             return name.substr(0, name.size() - suffix.size());
     return {};

@@ -10,9 +10,8 @@
 /// The names of the queues that belong to a work queue. status_reader finds out which exist.
 namespace taskwire::tools {
 
-/// Adds the round delays, which are tried to find the retry queues of workers whose --retry is
-/// unknown. The list is short, because the broker logs an error for each queue that is missing.
-/// docs/operating.md lists the delays.
+/// Adds round_delays(). Any other delay has a queue only if a worker of 0.8.0 or earlier has used
+/// it.
 std::vector<std::chrono::milliseconds>
 with_round_delays(std::vector<std::chrono::milliseconds> delays);
 
@@ -25,7 +24,7 @@ std::vector<std::string> retry_queues_of(const std::string& queue,
 /// True for the name of a retry queue or a lease queue.
 bool is_timer_queue(std::string_view name);
 
-/// The work queue that a retry, lease, failed, schedule or roll-call queue belongs to:
+/// The work queue that a retry, lease, marker, failed, schedule or roll-call queue belongs to:
 /// `mails.failed` -> `mails`. Returns "" for any other name.
 std::string owner_of(const std::string& name);
 

@@ -19,13 +19,49 @@ bool shrink(table& headers) {
     if (headers.find(broker_headers::death))
         drop_deaths(headers);
     else if (headers.find(seen_by_header))
-        headers.erase(seen_by_header);
+        headers.erase(seen_by_header).erase(wait_end_header);
     else
         return false;
     return true;
 }
 
+std::chrono::milliseconds time_since_1970() {
+    return std::chrono::floor<std::chrono::milliseconds>(
+        std::chrono::system_clock::now().time_since_epoch());
+}
+
+/// Returns 0 if the task has none.
+std::chrono::milliseconds time_to_live_of(const delivery& task) {
+    return parse_milliseconds(task.properties().expiration.value_or(""));
+}
+
 } // namespace
+
+/// Only keep_expiry() notes the time of a copy. Any other copy has started its TTL at an unknown
+/// time after its timestamp.
+std::optional<std::chrono::milliseconds> expiry_of(const delivery& task) {
+    constexpr std::chrono::seconds timestamp_resolution{1};
+    const std::chrono::milliseconds time_to_live = time_to_live_of(task);
+    if (time_to_live.count() == 0)
+        return std::nullopt;
+    if (const auto noted = time_in(task, wait_end_header))
+        return noted;
+    const auto start = ready_since(task);
+    if (!start || noted_origin_of(task))
+        return std::nullopt;
+    return *start + timestamp_resolution + time_to_live;
+}
+
+void keep_expiry(message_copy& copy, const delivery& task) {
+    std::chrono::milliseconds time_left = time_to_live_of(task);
+    if (time_left.count() == 0)
+        return;
+    const std::chrono::milliseconds now = time_since_1970();
+    if (const auto expiry = expiry_of(task); expiry && *expiry > now)
+        time_left = std::min(time_left, *expiry - now);
+    copy.expire_after(time_left);
+    copy.headers().append(wait_end_header, std::int64_t{(now + time_left).count()});
+}
 
 /// A copy can lose the dead-letter headers, so the origin, the error and the time of the
 /// failure are saved in the headers that a worker would set.
@@ -37,6 +73,7 @@ message_copy copy_to_keep(const delivery& task, std::string_view login) {
         append_if_absent(copy.headers(), error_header, last_failure.error);
     if (last_failure.failed_at_s != 0)
         append_if_absent(copy.headers(), failed_at_header, timestamp{last_failure.failed_at_s});
+    keep_expiry(copy, task);
     return copy;
 }
 
@@ -47,9 +84,8 @@ message_copy copy_for_retry_queue(const delivery& task, std::string_view login) 
         if (const auto value = task.headers().find(name))
             copy.headers().append(name, *value);
     if (const auto end = end_of_wait(task)) {
-        const auto now =
-            std::chrono::floor<milliseconds>(std::chrono::system_clock::now().time_since_epoch());
-        copy.expire_after(std::clamp<milliseconds>(*end - now, milliseconds{1}, retry_delay_max));
+        copy.expire_after(
+            std::clamp<milliseconds>(*end - time_since_1970(), milliseconds{1}, retry_delay_max));
         copy.headers().append(wait_end_header, std::int64_t{end->count()});
     }
     return copy;

@@ -5,8 +5,10 @@
 
 #include <taskwire/message.hpp>
 
+#include <chrono>
 #include <cstddef>
 #include <functional>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -31,6 +33,15 @@ struct keeping_rules {
     bool may_have_workers = false;
     std::string safe_policy = {}; // the command to suggest if the queue drops copies
 };
+
+/// When a task with a TTL of its own expires, at the latest. Nothing if it has no TTL, or does not
+/// show when that has started. *Units*: since 1970.
+std::optional<std::chrono::milliseconds> expiry_of(const delivery& task);
+
+/// Makes the copy expire when the task would have, because publishing starts a TTL again. The copy
+/// keeps the whole TTL if the expiry is unknown, or if it seems to have passed: the broker has just
+/// delivered the task, so a clock or its timestamp must be wrong.
+void keep_expiry(message_copy& copy, const delivery& task);
 
 /// The copy that replaces a task in the failed queue, and so resets the broker's delivery count. A
 /// task without a message id is not given one, so that `failed ls` keeps showing it under the same

@@ -69,12 +69,8 @@ asio::awaitable<pass_end> queue_pass::prepare(int default_priority) {
     if (plan_.limit)
         reader_->limit(*plan_.limit);
     const std::uint64_t count = reader_->count().value_or(0);
-    // Copying a short queue is quick, and a policy with delayed-retry-type would hide what is
-    // requeued in a quorum queue.
-    const bool copies_all =
-        !plan_.limit && !plan_.requeues.is_classic() && count <= queue_reader::held_count_max;
     if (plan_.head_size < std::min<std::uint64_t>(count, queue_reader::held_count_max) &&
-        !copies_all && !plan_.requeues.is_counted() && !reader_->has_company())
+        !plan_.requeues.is_counted() && !reader_->has_company())
         reader_->set_head_size(plan_.head_size);
     if (plan_.approve) {
         if (!co_await plan_.approve())
@@ -275,7 +271,7 @@ void queue_pass::review_head() {
     if (!is_at_end && reader_->can_hold_more())
         return;
     reader_->set_head_size(0);
-    if (!is_at_end || !(plan_.limit || (skips_rest_ && returner_->can_requeue_all())))
+    if (!is_at_end || !(plan_.limit || skips_rest_))
         return;
     if (count_to_read_ == 0) {
         returner_->prefer_requeues();

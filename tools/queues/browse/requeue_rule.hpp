@@ -23,18 +23,23 @@ enum class requeue_risk {
 /// Says when a requeue is safe, and when it keeps the order, for every command that reads through a
 /// queue.
 ///
-/// Up to RabbitMQ 4.2, each requeue counts towards a quorum queue's limit. From 4.3 on it is free,
-/// but a dead letter brings along the count of its source queue, and any requeue drops it if that
-/// count is above the limit. Other messages have survived their count in this very queue.
-/// Source: RabbitMQ 4.3.5, rabbit_fifo.erl, maybe_set_msg_delivery_count/2 and return_one/8.
+/// Up to RabbitMQ 4.2, each requeue counts towards a quorum queue's limit, and after 4.4 a
+/// policy can make it count again. On 4.3 and 4.4 it is free, but a dead letter brings along the
+/// count of its source queue, and any requeue drops it if that count is above the limit. Other
+/// messages have survived their count in this very queue. Source: RabbitMQ 4.3.5, rabbit_fifo.erl,
+/// maybe_set_msg_delivery_count/2 and return_one/8.
 class requeue_rule {
   public:
     requeue_rule() = default;
     requeue_rule(limit_effect effect, const broker_facts& facts) : effect_(effect), facts_(facts) {}
 
     bool is_classic() const { return effect_ == limit_effect::none; }
-    /// True if every requeue counts as a failed delivery.
-    bool is_counted() const { return !is_classic() && !facts_.has_free_requeue; }
+    /// True for a quorum queue that is declared as taskwire declares them.
+    bool is_like_ours() const { return effect_ == limit_effect::moves; }
+    /// True if every requeue may count towards a limit.
+    bool is_counted() const {
+        return !is_classic() && (!facts_.has_free_requeue || facts_.has_acquired_limit);
+    }
     /// True if a command must be able to publish copies before it takes the first message, because
     /// only the message shows whether it needs one.
     bool needs_copies() const { return effect_ == limit_effect::drops; }

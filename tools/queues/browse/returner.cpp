@@ -57,12 +57,6 @@ void returner::prefer_requeues() {
         requeue(std::move(each));
 }
 
-bool returner::can_requeue_all() const {
-    return std::ranges::all_of(tasks_, [this](const read_task& each) {
-        return requeues_.risk_of(each.message) == requeue_risk::none;
-    });
-}
-
 void returner::add(read_task task) {
     if (can_replace_ && rules_.prefers_copies &&
         (rules_.needs_copy == nullptr || rules_.needs_copy(task.message)))

@@ -37,8 +37,6 @@ class returner {
 
     /// From now on it copies only where a requeue could lose a task. That includes those it holds.
     void prefer_requeues();
-    /// True if a requeue is safe for all tasks that wait for a copy.
-    bool can_requeue_all() const;
 
     /// For a task that this run reads for the first time.
     void add(read_task task);

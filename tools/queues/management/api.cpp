@@ -172,6 +172,13 @@ std::optional<std::uint64_t> read_queue_limit(const json& list) {
     return limit.is_number_unsigned() ? std::optional(limit.get<std::uint64_t>()) : std::nullopt;
 }
 
+std::uint64_t read_held_back_count(const json& queue) {
+    const std::uint64_t total = queue.at("messages");
+    const std::uint64_t ready = queue.at("messages_ready");
+    const std::uint64_t delivered = queue.at("messages_unacknowledged");
+    return total - std::min(total, ready + delivered);
+}
+
 } // namespace
 
 api::api(connection_pool& pool, api_address address)
@@ -191,6 +198,17 @@ asio::awaitable<std::vector<std::string>> api::exchanges(std::string prefix) {
     std::vector<std::string> names(items.size());
     std::ranges::transform(items, names.begin(), &queue_info::name);
     co_return names;
+}
+
+/// Unlike `messages_delayed`, the totals need no metrics collector, which would add its own lag.
+asio::awaitable<std::uint64_t> api::count_held_back(std::string queue) {
+    const http_response response =
+        co_await get(std::format("queues/{}/{}?disable_stats=true&enable_queue_totals=true&columns="
+                                 "messages,messages_ready,messages_unacknowledged",
+                                 vhost_, percent_encoded(queue)));
+    if (response.status == HTTP_STATUS_NOT_FOUND) // deleted since it was listed
+        co_return 0;
+    co_return decode(address_, response, read_held_back_count);
 }
 
 asio::awaitable<policy_set> api::policies() {

@@ -46,6 +46,9 @@ class api {
     asio::awaitable<std::vector<queue_info>> queues(std::string prefix = {});
     /// The names of the exchanges that start with `prefix`, sorted.
     asio::awaitable<std::vector<std::string>> exchanges(std::string prefix = {});
+    /// The messages of a quorum queue that are neither ready nor delivered; 0 if the queue is
+    /// missing. The count is some seconds old.
+    asio::awaitable<std::uint64_t> count_held_back(std::string queue);
     asio::awaitable<policy_set> policies();
     /// The vhost's limit `max-queues`, if it has one.
     asio::awaitable<std::optional<std::uint64_t>> queue_limit();

@@ -32,7 +32,7 @@ bool suits_type(const policy& candidate, const std::string& type, broker_facts f
     if (facts.classic_skips_quorum_tuning_policy &&
         has_any({"max-in-memory-length", "max-in-memory-bytes", "target-group-size"}))
         return false;
-    return !has_any({"delivery-limit", "dead-letter-strategy"});
+    return !has_any({"delivery-limit", "acquired-limit", "dead-letter-strategy"});
 }
 
 /// Returns the user policies (or, with `is_operator`, the operator policies) that may apply to

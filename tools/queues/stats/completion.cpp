@@ -14,7 +14,8 @@ namespace taskwire::tools::stats {
 namespace {
 
 bool has_no_work(const queue_status& status) {
-    return status.ready == 0U && status.waiting == 0U && status.failed &&
+    return status.ready == 0U && status.waiting == 0U && status.held_back == 0 &&
+           !status.may_have_lost_lease() && status.failed &&
            status.coverage == roll_call_coverage::complete &&
            status.total(&worker_report::running) == 0U &&
            status.total(&worker_report::prefetched) == 0U;
@@ -50,8 +51,11 @@ std::string why_uncertain(const queue_status& status) {
 }
 
 std::string why_stalled(const queue_status& status) {
-    if (status.ready.value_or(0) + status.waiting.value_or(0) == 0)
-        return {};
+    if (status.ready.value_or(0) + status.waiting.value_or(0) == 0) {
+        if (status.may_have_lost_lease())
+            return describe_lost_lease(status.queue) + "; still waiting";
+        return status.held_back > 0 ? describe_held_back(status) + "; still waiting" : "";
+    }
     if (status.is_paused == true)
         return std::format("'{}' is paused; waiting for: {}", status.queue,
                            suggested_command("resume", shell_operands({status.queue})));

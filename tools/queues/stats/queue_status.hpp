@@ -62,6 +62,10 @@ struct queue_status {
     queue_lengths retry_queues = {};  // only queues that exist
     queue_lengths failed_queues = {}; // only queues that exist
     name_source names = name_source::workers;
+    count lease_markers = {}; // empty if their queue is missing, or was not checked
+    /// Tasks that the queue itself delays, and that no other count includes; see held_back_counter.
+    std::uint64_t held_back = 0;
+    std::uint64_t held_back_failed = 0; // the same in the failed queue; `failed` includes them
 
     std::vector<worker_report> workers = {};
     count silent_workers = {};           // workers that listen, but have not answered
@@ -79,9 +83,13 @@ struct queue_status {
 
     /// True if no retry or lease queue can have been overlooked.
     bool is_complete() const { return names == name_source::listing; }
-    /// True if `waiting` may well be too low, because no worker has reported which retry and lease
-    /// queues it uses.
-    bool is_lower_bound() const { return waiting && names < name_source::workers; }
+    /// True if `waiting` may well be too low, because the workers' retry delays are unknown.
+    bool is_lower_bound() const { return waiting && names == name_source::options; }
+    /// True if a task may wait in a lease queue whose name is unknown, because its worker is gone.
+    bool may_have_lost_lease() const {
+        return lease_markers > 0U && !is_complete() &&
+               std::ranges::none_of(workers, &worker_report::runs_leased_task);
+    }
     /// True if the queue is missing or forbidden, which waiting will probably not change.
     bool is_missing_or_forbidden() const {
         return state == queue_state::missing || state == queue_state::forbidden;

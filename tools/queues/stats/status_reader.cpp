@@ -25,7 +25,8 @@ status_reader::status_reader(connection_pool& pool, reader_options options)
     : options_(std::move(options)),
       control_(pool),
       locator_(control_, options_.answer_time),
-      caller_(pool) {
+      caller_(pool),
+      held_back_(pool.executor()) {
     if (auto address = management::resolve_api(options_.api_url, pool.broker()))
         api_.emplace(pool, *std::move(address));
 }
@@ -33,6 +34,7 @@ status_reader::status_reader(connection_pool& pool, reader_options options)
 void status_reader::close() {
     control_.close();
     caller_.close();
+    held_back_.cancel();
     if (api_)
         api_->cancel();
 }
@@ -54,13 +56,18 @@ asio::awaitable<std::vector<queue_status>> status_reader::read(std::vector<std::
     prefixes_ = reads_all ? std::vector<std::string>(1) : queues;
     if (effort >= rigor::proven || clock::now() >= listing_due_)
         co_await update_listing();
+    queue_lengths held_back; // counted first, because these tasks go on to become ready
     if (reads_all) {
         effort = rigor::light; // basic.get could fetch another application's message
         queues = co_await find_all_queues();
+    } else if (api_) {
+        held_back = co_await count_held_back(*api_, queues, effort);
     }
     std::vector<queue_status> result(queues.size());
     std::vector<queue_status*> all;
     for (std::size_t index = 0; index < queues.size(); ++index) {
+        result[index].held_back = held_back[queues[index]];
+        result[index].held_back_failed = held_back[failed_queue_for(queues[index])];
         result[index].queue = std::move(queues[index]);
         co_await read_pause_of(result[index]);
         all.push_back(&result[index]);
@@ -91,7 +98,7 @@ asio::awaitable<std::vector<queue_status>> status_reader::read(std::vector<std::
 
 /// Records the queues that the workers report. Workers create the failed queue and the retry queues
 /// on demand, the latter in the order of --retry. So if their counters have changed, the next queue
-/// that was missing is checked again.
+/// that was missing is checked again. With a delay that is not round, any queue can be the next.
 void status_reader::learn_from(const queue_status& status) {
     history& known = histories_[status.queue];
     const std::uint64_t retried = status.sum(&worker_report::retried);
@@ -109,8 +116,9 @@ void status_reader::learn_from(const queue_status& status) {
             known.failed_queues.insert(each.failed_queue);
         if (each.retried == 0 || retried == known.retried)
             continue;
-        for (const std::chrono::milliseconds time : each.retry_delays)
-            if (refusals_.suspect(retry_queue_name(status.queue, time)))
+        const bool are_round = std::ranges::all_of(each.retry_delays, is_round_delay);
+        for (const auto time : are_round ? each.retry_delays : retry_queue_times(each.retry_delays))
+            if (refusals_.suspect(retry_queue_name(status.queue, time)) && are_round)
                 break;
     }
     known.unexplained = status.unexplained_count();
@@ -142,6 +150,26 @@ asio::awaitable<std::vector<std::string>> status_reader::find_all_queues() {
     });
     if (counted.size() >= many)
         answers_ = co_await survey_in_parallel(control_, counted, proof::none);
+    co_return result;
+}
+
+asio::awaitable<queue_lengths> status_reader::count_held_back(management::api& api,
+                                                              std::vector<std::string> queues,
+                                                              rigor effort) {
+    std::vector<std::string> names = queues;
+    for (const std::string& each : queues)
+        names.push_back(failed_queue_for(each));
+    const std::vector<std::string> delaying =
+        co_await held_back_.select(api, facts_, listing_.find(names));
+    if (!delaying.empty() && (options_.awaits_statistics || effort == rigor::exhaustive)) {
+        co_await held_back_.await_statistics();
+        co_await update_listing();
+    }
+    queue_lengths result;
+    for (const std::string& each : delaying) {
+        const std::uint64_t length = co_await api.count_held_back(each);
+        result[each] = length;
+    }
     co_return result;
 }
 

@@ -2,6 +2,7 @@
 
 #include <common/task_format/retry_delays.hpp>
 #include <queues/broker/parallel_requests.hpp>
+#include <queues/stats/held_back_counter.hpp>
 #include <queues/stats/queue_status.hpp>
 #include <queues/stats/refusal_cache.hpp>
 #include <queues/stats/roll_call_locator.hpp>
@@ -28,6 +29,8 @@ struct reader_options {
     bool follows_workers = false;
     /// Try the round delays at every rigor.
     bool tries_round_delays = false;
+    /// Wait for a current count of held-back tasks at every rigor, not only at the highest.
+    bool awaits_statistics = false;
     /// Called with each status once its workers and ready tasks are known, and may change the
     /// status. If the callback returns false, the retry, lease and failed queues are not counted,
     /// which avoids an error in the broker's log for each missing queue.
@@ -85,6 +88,8 @@ class status_reader {
 
     asio::awaitable<void> update_listing();
     asio::awaitable<std::vector<std::string>> find_all_queues();
+    asio::awaitable<queue_lengths> count_held_back(management::api& api,
+                                                   std::vector<std::string> queues, rigor effort);
     asio::awaitable<void> require_listed(std::string queue);
     asio::awaitable<void> read_pause_of(queue_status& status);
     asio::awaitable<void> find_workers(std::vector<queue_status*> queues, rigor effort);
@@ -97,6 +102,7 @@ class status_reader {
     static bool is_count_contradicted(const queue_status& status, rigor effort);
     asio::awaitable<void> count_other_tasks(queue_status& status, rigor effort);
     std::set<std::string> timer_queues_of(const queue_status& status, bool guesses);
+    asio::awaitable<void> count_lease_markers(queue_status& status, proof demand);
     /// Returns the total of the ready tasks in `queues`, and adds the queues that exist to `found`.
     asio::awaitable<count> count_all(std::set<std::string> queues, proof demand,
                                      queue_status& status, queue_lengths& found);
@@ -118,6 +124,7 @@ class status_reader {
     broker_facts facts_;
 
     std::optional<management::api> api_;
+    held_back_counter held_back_;
     std::vector<std::string> prefixes_; // the API lists only names with these prefixes
     vhost_listing listing_;
     clock::time_point listing_due_;

@@ -2,6 +2,7 @@
 #include <queues/stats/status_reader.hpp>
 
 #include <common/task_format/format.hpp>
+#include <common/task_format/lease_markers.hpp>
 #include <queues/broker/related_queues.hpp>
 
 #include <algorithm>
@@ -97,9 +98,19 @@ asio::awaitable<void> status_reader::count_other_tasks(queue_status& status, rig
     const std::set<std::string> timers = timer_queues_of(status, guesses);
     std::set<std::string> all = known.failed_queues;
     all.insert(timers.begin(), timers.end());
+    const bool checks_markers = options_.tries_round_delays || effort >= rigor::proven ||
+                                seen_queues_.contains(marker_queue_of(status.queue));
+    if (checks_markers)
+        all.insert(marker_queue_of(status.queue));
     co_await ask_ahead(all, demand);
     status.failed = co_await count_all(known.failed_queues, demand, status, status.failed_queues);
+    if (status.failed && status.held_back_failed > 0) {
+        *status.failed += status.held_back_failed;
+        status.failed_queues[failed_queue_for(status.queue)] += status.held_back_failed;
+    }
     status.waiting = co_await count_all(timers, demand, status, status.retry_queues);
+    if (checks_markers)
+        co_await count_lease_markers(status, demand);
     for (const auto& each : status.retry_queues)
         known.timer_queues.insert(each.first);
     if (guesses && status.waiting) {
@@ -113,6 +124,23 @@ asio::awaitable<void> status_reader::count_other_tasks(queue_status& status, rig
     if (status.workers.empty() && (status.ready > 0U || status.waiting > 0U))
         known.has_guessed = false; // a worker can come and go between two reads
     status.names = api_ ? name_source::listing : known.names;
+}
+
+asio::awaitable<void> status_reader::count_lease_markers(queue_status& status, proof demand) {
+    queue_answer answer;
+    try {
+        answer = co_await ask_for(marker_queue_of(status.queue), demand);
+    } catch (const error& fault) {
+        if (fault.code() == reply_code::access_refused) // a user who may not use leases
+            co_return;
+        answer = no_count{advise_on(fault, marker_queue_of(status.queue)).problem};
+    }
+    if (const auto* counts = std::get_if<queue_counts>(&answer)) {
+        status.lease_markers = count_markers(*counts);
+    } else if (const auto* none = std::get_if<no_count>(&answer)) {
+        status.add_note(none->why);
+        status.waiting.reset();
+    }
 }
 
 asio::awaitable<count> status_reader::count_all(std::set<std::string> queues, proof demand,

@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <format>
+#include <ranges>
 
 namespace taskwire::tools::stats {
 
@@ -32,7 +33,8 @@ std::string spell_state(const queue_status& status) {
 }
 
 /// Formats a count that is only a lower bound if some workers or consumers have not answered.
-std::string spell_least(std::uint64_t known, bool is_exact) {
+std::string spell_least(std::uint64_t known, const queue_status& status) {
+    const bool is_exact = status.total(&worker_report::running).has_value();
     return is_exact ? grouped(known) : known == 0 ? "?" : grouped(known) + "+";
 }
 
@@ -59,18 +61,35 @@ std::string count_of(std::uint64_t number, std::string_view noun) {
     return std::format("{} {}{}", grouped(number), noun, number == 1 ? "" : "s");
 }
 
-std::vector<text_row> queue_rows(const std::vector<queue_status>& queues) {
-    std::vector<text_row> rows{
-        {"QUEUE", "READY", "RUNNING", "WAITING", "FAILED", "WORKERS", "STATE"}};
-    for (const queue_status& each : queues) {
-        const bool is_exact = each.total(&worker_report::running).has_value();
-        rows.push_back({each.queue, spell_count(each.ready),
-                        spell_least(each.sum(&worker_report::running), is_exact),
-                        spell_count(each.waiting) + (each.is_lower_bound() ? "+" : ""),
-                        spell_count(each.failed), spell_least(each.workers.size(), is_exact),
-                        spell_state(each)});
+std::vector<queue_column> queue_columns() {
+    using status = const queue_status&;
+    return {{"QUEUE", '<', &queue_status::queue},
+            {"READY", '>', [](status each) { return spell_count(each.ready); }},
+            {"RUNNING", '>',
+             [](status each) { return spell_least(each.sum(&worker_report::running), each); }},
+            {"WAITING", '>',
+             [](status each) {
+                 return spell_count(each.waiting) + (each.is_lower_bound() ? "+" : "");
+             }},
+            {"FAILED", '>', [](status each) { return spell_count(each.failed); }},
+            {"WORKERS", '>', [](status each) { return spell_least(each.workers.size(), each); }},
+            {"STATE", '<', spell_state}};
+}
+
+std::vector<text_row> queue_rows(const std::vector<queue_column>& columns,
+                                 const std::vector<queue_status>& queues) {
+    std::vector<text_row> rows(queues.size() + 1);
+    for (const queue_column& column : columns) {
+        rows.front().emplace_back(column.heading);
+        for (std::size_t index = 0; index < queues.size(); ++index)
+            rows[index + 1].push_back(column.cell_of(queues[index]));
     }
     return rows;
+}
+
+std::string alignments_of(const std::vector<queue_column>& columns) {
+    return columns | std::views::transform(&queue_column::alignment) |
+           std::ranges::to<std::string>();
 }
 
 std::vector<std::string> worker_lines(const std::vector<queue_status>& queues) {
@@ -104,16 +123,31 @@ std::vector<std::string> remarks_on(const queue_status& status) {
                         count_of(others, "consumer")));
     for (const std::string& each : status.notes)
         add(each);
+    if (status.held_back > 0)
+        result.push_back(describe_held_back(status));
+    if (status.held_back_failed > 0)
+        add(std::format("the broker holds back {}, which no command can read now",
+                        count_of(status.held_back_failed, "failed task")));
     return result;
 }
 
 std::string describe_unchecked(const std::vector<queue_status>& queues) {
-    const auto first = std::ranges::find_if(queues, &queue_status::is_lower_bound);
-    if (first == queues.end())
-        return {};
-    return std::format("without a worker to ask, leases and {} retry delays were not checked; see "
-                       "--retry and --api-url",
-                       first->names == name_source::options ? "non-default" : "unusual");
+    if (std::ranges::any_of(queues, &queue_status::is_lower_bound))
+        return "without a worker to ask, leases and non-default retry delays were not checked; see "
+               "--retry and --api-url";
+    const auto first = std::ranges::find_if(queues, &queue_status::may_have_lost_lease);
+    return first == queues.end() ? "" : describe_lost_lease(first->queue);
+}
+
+std::string describe_lost_lease(const std::string& queue) {
+    return std::format("a worker that does not answer may have left a long task in a lease; if it "
+                       "has died, the task returns to '{}' within its --lease",
+                       queue);
+}
+
+std::string describe_held_back(const queue_status& status) {
+    return std::format("the broker holds back {} in '{}', for a delivery time or a delayed retry",
+                       count_of(status.held_back, "task"), status.queue);
 }
 
 std::string describe_held_tasks(const queue_status& status) {
@@ -131,7 +165,9 @@ std::string describe_held_tasks(const queue_status& status) {
 }
 
 std::string render_text(const std::vector<queue_status>& queues) {
-    std::string result = join_lines(align_rows(queue_rows(queues), queue_alignments));
+    const std::vector<queue_column> columns = queue_columns();
+    std::string result =
+        join_lines(align_rows(queue_rows(columns, queues), alignments_of(columns)));
     std::vector<std::string> remarks;
     for (const queue_status& each : queues)
         for (std::string& remark : remarks_on(each))

@@ -48,6 +48,15 @@ bool vhost_listing::covers(const std::string& name) const {
                                [&name](const std::string& each) { return name.starts_with(each); });
 }
 
+std::vector<management::queue_info>
+vhost_listing::find(const std::vector<std::string>& names) const {
+    std::vector<management::queue_info> result;
+    for (const std::string& name : names)
+        if (const auto found = queues_.find(name); found != queues_.end())
+            result.push_back(found->second);
+    return result;
+}
+
 std::set<std::string> vhost_listing::timer_queues_of(const std::string& queue) const {
     std::set<std::string> result;
     for (auto each = queues_.lower_bound(queue);

@@ -23,6 +23,8 @@ class vhost_listing {
     bool lacks_exchange(const std::string& name) const {
         return !exchanges_.contains(name) && covers(name);
     }
+    /// Those of the named queues that are listed.
+    std::vector<management::queue_info> find(const std::vector<std::string>& names) const;
     /// The retry and lease queues of `queue`.
     std::set<std::string> timer_queues_of(const std::string& queue) const;
     /// All listed queues except exclusive queues, reply queues, the queues of shared limits, and

@@ -49,6 +49,8 @@ broker_facts facts_for(broker_version version) {
     facts.has_default_delivery_limit = since({4, 0});
     facts.dead_letters_keep_count = since({4, 3});
     facts.has_free_requeue = since({4, 3});
+    facts.has_acquired_limit = since({4, 5});
+    facts.honours_delivery_time = since({4, 4});
     facts.can_disable_delivery_limit = since({4, 0});
     facts.discards_at_negative_limit = !since({4, 0});
     facts.priorities_delay_expiry = since({4, 0}) && !since({4, 3});
@@ -56,7 +58,7 @@ broker_facts facts_for(broker_version version) {
     facts.honours_consumer_timeout = since({4, 3});
     facts.keeps_dead_node_deliveries = since({4, 3});
     facts.leaks_own_dead_letters = !since({3, 11, 20}) || (since({3, 12}) && !since({3, 12, 2}));
-    facts.classic_has_consumer_timeout = !since({4, 3}) || since({4, 4});
+    facts.classic_has_consumer_timeout = !since({4, 3});
     facts.cancel_stalls_standby = !since({4, 0});
     facts.policy_overrides_expires = !since({4, 0});
     facts.classic_skips_locator_policy = !since({4, 0});

@@ -21,6 +21,12 @@ struct broker_facts {
     /// A basic.nack does not count towards the delivery limit.
     /// Source: 4.3.5, rabbit_fifo.erl, return_one/7.
     bool has_free_requeue = false;
+    /// A policy can set acquired-limit, which counts every requeue, even a basic.nack. No release
+    /// has it yet. Source: the main branch after 4.4.2, rabbit_fifo.erl, is_limit_exceeded/2.
+    bool has_acquired_limit = false;
+    /// A message with x-opt-delivery-time is held back until then, and AMQP's counts leave it out.
+    /// Source: 4.4.2, rabbit_quorum_queue.erl, annotate_delivery_time/1.
+    bool honours_delivery_time = false;
     /// A delivery limit of -1 means no limit. Source: 4.0.5, rabbit_fifo.erl, update_config/2.
     bool can_disable_delivery_limit = false;
     /// A negative delivery limit drops a message at its first requeue.
@@ -44,8 +50,8 @@ struct broker_facts {
 
     // --- classic queues
 
-    /// The acknowledgement timeout applies to classic queues. Only 4.3 lacks it; later versions are
-    /// assumed to have it again. Source: rabbitmq-server, pull request 17037.
+    /// The acknowledgement timeout applies to classic queues. From 4.3 on, it does not.
+    /// Source: 4.4.2, rabbit_channel.erl, which leaves the timeout to quorum queues.
     bool classic_has_consumer_timeout = true;
     /// After the cancel of a single active consumer, the standby does not get the backlog.
     /// Source: 3.10, rabbit_amqqueue_process.erl, basic_cancel.

@@ -26,6 +26,7 @@ inline constexpr std::string_view bcc_header = "BCC";
 /// A W3C trace context, under the names that OpenTelemetry uses.
 inline constexpr std::string_view trace_parent_header = "traceparent";
 inline constexpr std::string_view trace_state_header = "tracestate";
+inline constexpr std::string_view baggage_header = "baggage";
 
 // Set by `schedule`.
 

@@ -63,7 +63,7 @@ class Delete(AdminCase):
         self.publish(b"other", headers={"task-queue": "other"})
         self.until_count(1)
         self.taskwire("move", self.queue, self.failed)
-        self.assertRegex(self.taskwire("delete", "-y", self.queue)[1], r"(?s)stays.* 1 failed.*\.lease\.\*")
+        self.assertRegex(self.taskwire("delete", "-y", self.queue)[1], r"(?s)stays.* 1 failed")
         self.until_count(2, self.failed)
         self.assertEqual(self.bodies(self.failed), ["of unknown origin", "other"])
 

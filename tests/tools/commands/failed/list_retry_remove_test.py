@@ -369,13 +369,11 @@ class EachTaskOnce(FailedCase):
         self.run_failed("show", ids[9][:8])
         self.assertEqual(self.listed_ids(), ids)
 
-    def declare_for_requeues(self, kind):
-        if kind == "quorum" and self.version < (4, 3):
-            self.skipTest("a quorum queue counts each requeue before RabbitMQ 4.3")
+    def declare_classic_failed(self):
         self.channel.queue_delete(self.failed)
         self.declare()
-        limit = {"x-delivery-limit": 0} if kind == "quorum" else {"x-max-priority": 9}
-        self.channel.queue_declare(self.failed, durable=True, arguments={"x-queue-type": kind, **limit})
+        self.channel.queue_declare(self.failed, durable=True,
+                                   arguments={"x-queue-type": "classic", "x-max-priority": 9})
 
     def count_reads(self, limit, ids):
         """Lists the first tasks, and returns how many the command has requeued and how many it has copied."""
@@ -388,26 +386,10 @@ class EachTaskOnce(FailedCase):
         return methods.count((NACK, False)), methods.count((PUBLISH, True))
 
     def test_a_limit_reads_only_the_head_of_a_classic_queue(self):
-        self.declare_for_requeues("classic")
+        self.declare_classic_failed()
         ids, = self.fill((1200, None))
         for limit in (10, 10, 300, 3):
             self.assertEqual(self.count_reads(limit, ids), (limit, 0))
-        self.assertEqual(self.listed_ids(), ids)
-
-    def test_a_limit_reads_one_task_more_than_a_quorum_queue_has_had_back(self):
-        self.declare_for_requeues("quorum")
-        ids, = self.fill((1200, None))
-        for limit, count in ((10, 10), (10, 11), (10, 12), (10, 13), (300, 300)):
-            self.assertEqual(self.count_reads(limit, ids), (count, 0))
-        self.assertEqual(self.count_reads(3, ids)[1], 0)
-        self.assertEqual(self.listed_ids(), ids)
-
-    def test_a_limit_copies_all_if_more_were_requeued_than_it_holds(self):
-        self.declare_for_requeues("quorum")
-        ids, = self.fill((1200, None))
-        subprocess.run([TASKWIRE, "peek", "-n", "1000", "--url", self.broker, self.failed], capture_output=True,
-                       timeout=PATIENCE_S, check=True)
-        self.assertEqual([self.count_reads(10, ids) for _ in range(2)], [(0, 1200), (10, 0)])
         self.assertEqual(self.listed_ids(), ids)
 
     def test_a_limit_copies_all_where_requeues_count(self):
@@ -418,12 +400,12 @@ class EachTaskOnce(FailedCase):
         self.assertEqual([self.count_reads(10, ids) for _ in range(2)], [(0, 30)] * 2)
         self.assertEqual(self.listed_ids(), ids)
 
-    def test_a_limit_hides_no_task_of_a_short_queue_with_delayed_retries(self):
+    def test_a_limit_hides_no_task_of_a_queue_with_delayed_retries(self):
         if self.version < (4, 3):
             self.skipTest("delayed retries need RabbitMQ 4.3")
         self.declare_failed(**{"x-delayed-retry-type": "all", "x-delayed-retry-min": 600_000})
-        ids, = self.fill((8, None))
-        self.assertEqual(self.count_reads(3, ids), (0, 8))
+        ids, = self.fill((1200, None))
+        self.assertEqual(self.count_reads(3, ids), (0, 1200))
         self.assertEqual(self.listed_ids(), ids)
 
     def test_a_limit_looks_past_the_tasks_of_other_queues(self):
@@ -435,7 +417,7 @@ class EachTaskOnce(FailedCase):
 
     @needs_terminal
     def test_a_limit_cuts_no_id_that_an_unread_task_could_share(self):
-        self.declare_for_requeues("classic")
+        self.declare_classic_failed()
         ids = ["x" * 70 + end for end in "12"]
         for each in ids:
             self.channel.basic_publish("", self.failed, b"", pika.BasicProperties(message_id=each))
@@ -707,7 +689,7 @@ class DeadLetters(FailedCase):
         self.dead_letter(self.queue, [True, False], message_id="b")
         self.dead_letter(self.queue, message_id="c")
         unconfirmed = self.connection.channel()
-        for _ in range(1000):  # a shorter queue is copied whole
+        for _ in range(1000):
             unconfirmed.basic_publish("", self.failed, b"")
         self.until_count(1003, self.failed)
         for limit in (1, 1, 2, 3):

@@ -77,15 +77,25 @@ class Move(AdminCase):
         self.until_count(28)
         self.assertIn("28 moved", self.taskwire("move", "--unchecked", self.queue, self.target)[1])
 
-    def test_a_busy_queue_of_taskwire_gets_all_tasks_even_if_its_arguments_cannot_be_read(self):
+    def test_a_busy_queue_of_taskwire_gets_all_tasks_only_if_its_arguments_can_be_read(self):
         self.given(*[b"task"] * 30)
         self.taskwire("producer", "--create", self.target)
         self.consume_one()
         self.assertIn("10 moved", self.taskwire("move", "-n", "10", self.queue, self.target)[1])
         self.broker = self.add_user("", "^$")
-        self.assertIn("20 moved", self.taskwire("move", self.queue, self.target)[1])
-        self.assertEqual(self.taskwire("move", self.target, self.target + ".failed")[1].split()[0], "29")
-        self.assertEqual(self.taskwire("failed", self.target, "retry", "all")[1], "29 retried\n")
+        self.assertIn("cannot know", self.taskwire("move", self.queue, self.target, expect=75)[1])
+        self.assertIn("20 moved", self.taskwire("move", "--unchecked", self.queue, self.target)[1])
+
+    def test_a_replay_without_the_configure_permission_stops_before_a_policy_drops_tasks(self):
+        self.given(*[b"task"] * 30)
+        self.work("--retry", "none", "--breaker", "0", "--exit-when-empty", self.queue, "false", expect=1)
+        self.set_policy(f"^{self.queue}$", {"max-length": 5})
+        gate = self.gate()
+        self.hear(self.start("-v", self.queue, "--shell", gate.shell()), "working on")
+        self.broker = self.add_user("", "^$")
+        self.taskwire("failed", self.queue, "retry", "all", expect=75)
+        gate.await_begun()
+        self.assertEqual(self.count() + self.count(self.failed), 29)
 
     def test_one_connection_without_the_configure_permission_is_enough(self):
         self.produce(*"abc")

@@ -119,7 +119,8 @@ class FaultsTest(unittest.TestCase):
             broker("kill")
             code, last = running.end()
             self.assertEqual(code, 75)
-            self.assertIn("; 10 tasks unconfirmed\n  you can run the command again", running.said)
+            self.assertIn("; 10 tasks unconfirmed\n", running.said)
+            self.assertNotIn("run the command again", running.said)  # the remedy is to publish the rejects
             self.assertRegex(last, r"^1 confirmed, 0 returned, 0 nacked, 10 unknown in ")
             self.assertEqual(self.rejects.read_bytes().count(b"\n"), 10)
         finally:

@@ -62,12 +62,13 @@ class NotLost(QuorumCase):
         self.assertEqual(self.finish(producer, 0)[0], b"a\n")
 
     def test_the_retry_of_a_worker_that_has_left_is_awaited(self):
-        self.rungs_ms = (17 * 60_000,)
+        self.rungs_ms = (600_000,)  # where a delay of 17 minutes starts
         worker = self.start("--reply", "--retry", "17m", self.queue, "false")
         producer, _ = self.start_producer("a")
         worker_support.until(lambda: self.exists(self.rung(*self.rungs_ms)), "the retry queue")
         worker.terminate()
-        self.hear(producer, "waiting another 35m")
+        self.hear(producer, "waiting for the retries")
+        self.hear(producer, STILL_PENDING)
         self.until_count(1, self.rung(*self.rungs_ms))
         self.answer(producer, self.take(self.rung(*self.rungs_ms))[1])
 

@@ -356,7 +356,7 @@ class ProducerTest(unittest.TestCase):
         self.assertEqual(done.code, 75)
         self.assertIn("stopped; 2 tasks not sent", done.stderr)
         with open(path, "rb") as rejects:
-            self.assertEqual(rejects.read(), b"e\n")
+            self.assertEqual(rejects.read(), b"e\nf\ng\n")
 
     def test_an_empty_classic_queue_nacks_a_task_above_its_limit_in_bytes(self):
         self.declare(arguments={"x-queue-type": "classic", "x-max-length-bytes": 10, "x-overflow": "reject-publish"})
@@ -410,16 +410,15 @@ class ProducerTest(unittest.TestCase):
         arguments = ["-W", "1", "--stop-on-error", "--rejects", path, self.queue]
         done = producer(*arguments, stdin=b"taken\nb\n\nc\nd\n")
         self.assertEqual(done.code, 75, done.stderr)
-        self.assertIn(f"stopped; 2 tasks that had been read can be found in {path}; "
-                      "the input after line 5 was not read\n", done.stderr)
+        self.assertIn(f"lines up to line 5 are saved in {path}; any later ones are missing", done.stderr)
         self.assertRegex(done.last, r"^1 confirmed, 0 returned, 1 nacked, 0 unknown, 2 not sent in ")
         with open(path, "rb") as rejects:
             self.assertEqual(rejects.read(), b"b\nc\nd\n")
         done = producer(*arguments, "-f", BROKER_SH, __file__, BROKER_SH)
         self.assertEqual(done.code, 75, done.stderr)
-        self.assertIn("stopped; 2 tasks not sent\n", done.stderr)
+        self.assertIn(f"stopped; 2 tasks not sent, and saved in {path}\n", done.stderr)
         with open(path, encoding="utf-8") as rejects:
-            self.assertEqual(rejects.read(), BROKER_SH + "\n")
+            self.assertEqual(rejects.read().splitlines(), [BROKER_SH, __file__, BROKER_SH])
 
     def test_rejects_hold_no_half_of_a_task(self):
         self.declare()
@@ -435,7 +434,7 @@ class ProducerTest(unittest.TestCase):
         process.wait(timeout=60)  # before its input ends, which would end the task
         done = Done(process, b"", process.communicate()[1])
         self.assertEqual(done.code, 75)
-        self.assertIn("stopped after line 1; the rest was not sent", done.stderr)
+        self.assertIn("up to line 1 are saved", done.stderr)
         with open(path, "rb") as rejects:
             self.assertEqual(rejects.read(), b"123456\n")
 

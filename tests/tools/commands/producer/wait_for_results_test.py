@@ -24,7 +24,7 @@ class Wait(ResultCase):
             self.assertFalse(self.exists(replies))
 
     def test_only_final_outcomes_count_and_failures_are_named(self):
-        self.rungs_ms = (50,)
+        self.rungs_ms = (1000,)
         self.start("--reply", "--retry", "50ms", self.queue, "--shell",
                    'b=$(cat); echo $b$TASK_ATTEMPT; echo why >&2; [ $b$TASK_ATTEMPT = good2 ]')
         out, err = self.wait("-k", "--print", "json", "--id", "line", input="good\n\nbad\n", expect=1)

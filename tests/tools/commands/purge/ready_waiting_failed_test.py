@@ -37,7 +37,6 @@ class Purge(AdminCase):
 
     def test_a_paused_worker_holds_no_task_of_an_ordinary_queue(self):
         self.produce("a", "b")
-        self.assertIn("--ordinary-queues", self.taskwire("topology", self.queue, "--print", "ctl")[0])
         self.assert_no_task_survives()
 
     def test_an_ordinary_queue_may_be_classic(self):

@@ -75,7 +75,7 @@ class Schedule(AdminCase):
                 return answer.read()
 
     def test_the_command_gets_the_time_also_on_a_retry(self):
-        self.rungs_ms = (10,)
+        self.rungs_ms = (1000,)
         scheduler = self.schedule("--create", "--log-format", "json")
         run = json.loads(self.hear(scheduler, '"published"'))
         self.stop(scheduler)

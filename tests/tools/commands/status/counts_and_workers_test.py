@@ -60,7 +60,7 @@ class Status(AdminCase):
         def agrees():  # the broker's statistics lag by some seconds
             queues = self.queues_by_rabbitmqctl()
             return (queues[""], queues[".failed"][0], queues[f".retry.{HOUR_MS}"][0],
-                    sum(name.startswith(".lease.") for name in queues)) == (
+                    sum(name.startswith(".lease.") for name in queues.keys() - {".lease.markers"})) == (
                         (5, 5 - lease_count, found["consumers"]), 2, 3, lease_count)
         until(agrees, "the same counts from rabbitmqctl")
         gate.let_go(20)

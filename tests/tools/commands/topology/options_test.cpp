@@ -64,7 +64,7 @@ TEST_CASE("commands give the rights that are needed, and only as a comment") {
     CHECK(
         text.find(
             "# rabbitmqctl set_permissions -p nov 'app reboot' "
-            "'^a\\.b\\.((lease|reply)\\..+|roll-call|paused|schedule)$' "
+            "'^a\\.b(\\.((lease|reply)\\..+|roll-call|paused|schedule))?$' "
             "'^amq\\.default$' "
             "'^(a\\.b|a\\.b\\.failed|a\\.b\\.((retry|lease|reply)\\..+|roll-call|schedule))$'\n") !=
         std::string::npos);

@@ -63,6 +63,19 @@ TEST_CASE("only the matching policy with the highest priority counts") {
     CHECK(verdict_under({expiring("", 0, "quorum_queues")}) == "unsafe");
 }
 
+TEST_CASE("an acquired-limit is a finding where it drops messages") {
+    topology_options options;
+    options.queues = {{"mails", "mails.failed"}};
+    const management::policy limit{"limit", "", "all", 0, {{"acquired-limit", 3}}};
+    const vhost_facts vhost{
+        "/", {{"mails", "quorum"}}, {{limit}, taskwire::detail::facts_for({4, 5, 0})}, {}};
+    CHECK(audit_policies(options, {}, vhost).text.contains("dropped after more than 3 requeues"));
+    CHECK(verdict_under({{"limit", "", "all", 0, {{"acquired-limit", 3}}}}) == "safe");
+    CHECK(verdict_under(
+              {{"limit", "", "classic_queues", 0, {{"acquired-limit", 3}, {"expires", 1000}}}}) ==
+          "safe");
+}
+
 TEST_CASE("a pattern that cannot be evaluated is reported only if it matters") {
     CHECK(verdict_under({expiring("(?<!x)$", 0)}) == "unknown");
     CHECK(verdict_under({expiring("", 0), harmless("(?<!x)$", 1)}) == "unknown");

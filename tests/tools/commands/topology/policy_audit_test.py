@@ -173,7 +173,8 @@ class Audit(ApiCase):
         rules = re.findall(r"^\| `(\S+)` \|.*\| (.*) \| \W*(?:finding|note)\W* \|$", MANUAL.read_text(), re.MULTILINE)
         untested = {key for key, effect in rules if not re.search(re.escape(effect).replace("X", ".+"), reports)}
         untested.remove("dead-letter-strategy")  # see the next test
-        self.assertEqual(untested, {"delayed-retry-type"} if self.version < (4, 3) else set())
+        first_versions = {"delayed-retry-type": (4, 3), "acquired-limit": (4, 5)}
+        self.assertEqual(untested, {key for key, first in first_versions.items() if self.version < first})
 
     def test_dead_letters_get_stuck_in_the_state_of_a_schedule(self):
         state = self.queue + ".schedule"

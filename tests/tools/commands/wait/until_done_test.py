@@ -3,6 +3,7 @@ import os
 import pty
 import signal
 import subprocess
+import time
 
 import pika
 
@@ -78,6 +79,8 @@ class Wait(AdminCase):
         worker.kill()
         foreign.close()
         self.assertRaises(subprocess.TimeoutExpired, waiting.wait, 3)
+        self.channel.queue_delete(self.queue + ".lease.markers")
+        self.assertRaises(subprocess.TimeoutExpired, waiting.wait, 2)
         self.channel.queue_delete(*report["lease_queues"])
         self.finish(waiting, 0)
 
@@ -86,6 +89,24 @@ class Wait(AdminCase):
         self.work("--once", "--retry", "30m", self.queue, "false", expect=75)
         self.taskwire("wait", "--timeout", "3s", self.queue, expect=75)
         self.assertIn("1 waiting", self.taskwire("purge", "--waiting", "-y", self.queue)[1])
+
+    def test_a_retry_with_a_delay_that_is_not_round_is_found_and_runs_on_time(self):
+        self.rungs_ms = (1000,)
+        self.produce("task")
+        start = time.monotonic()
+        self.work("--once", "--retry", "4700ms", "--jitter", "0", self.queue, "false", expect=75)
+        self.taskwire("wait", "--timeout", "2s", self.queue, expect=75)
+        self.assertEqual(self.work("--exit-when-empty", self.queue, "printenv", "TASK_ATTEMPT")[0], b"2\n")
+        self.assertGreater(time.monotonic() - start, 4.7)
+        self.assertFalse(self.exists(self.rung(4700)))
+
+    def test_retry_finds_a_queue_of_such_a_delay_that_an_earlier_release_has_filled(self):
+        self.rungs_ms = (4_620_000,)
+        self.produce()
+        self.channel.queue_declare(self.rung(4_620_000), durable=True, arguments=self.rung_arguments(4_620_000))
+        self.taskwire("producer", self.rung(4_620_000), "task")
+        self.taskwire("wait", "--retry", "77m", "--timeout", "3s", self.queue, expect=75)
+        self.assertIn("1 waiting", self.taskwire("purge", "--waiting", "--retry", "77m", "-y", self.queue)[1])
 
     def test_it_checks_the_failed_queue_that_a_worker_uses(self):
         dead = self.queue + "-dead"

@@ -62,9 +62,9 @@ class Upgrade(ProcessCase):
         self.hear(process, b"so it is held in a lease queue")
         until(lambda: self.cluster.has_heard(b"q.lease."), "a lease")
 
-    def test_a_classic_queue_gets_a_lease_again_from_4_4(self):
-        process = self.begin(b"4.3.0", "--queue-type", "classic")
-        self.cluster.move(b"4.4.0")
+    def test_a_classic_queue_gets_a_lease_on_the_older_node(self):
+        process = self.begin(b"4.4.0", "--queue-type", "classic")
+        self.cluster.move(b"4.2.0")
         self.hear(process, b"so it is held in a lease queue")
 
     def test_the_newer_node_is_asked_to_wait(self):

@@ -68,7 +68,7 @@ class LeaseCase(OwnBrokerCase):
         """Nothing is left behind."""
         super().tearDownClass()
         listed = cls.node.do("ctl", "list_queues", "--silent", "name").split()
-        left = [name for name in listed if ".lease." in name]
+        left = [name for name in listed if ".lease." in name and not name.endswith(".markers")]
         assert not left, left
 
 

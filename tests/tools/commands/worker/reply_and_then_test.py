@@ -51,13 +51,14 @@ class Then(ResultCase):
         for each in (target, target + ".failed"):
             self.addCleanup(self.channel.queue_delete, each)
         trace = f"00-{'1' * 32}-{'2' * 16}-01"
-        self.publish(b"600", message_id="p", reply_to="r", headers={"traceparent": trace, "own": 1})
+        self.publish(b"600", message_id="p", reply_to="r", headers={"traceparent": trace, "baggage": "k=v", "own": 1})
         self.assertEqual(self.chain(target, "seq", "{}")[0], b"")
         tasks = [self.take(target)[1:] for _ in range(600)]
         self.assertEqual([(each.message_id, body) for each, body in tasks],
                          [(f"p.{number}", b"%d" % number) for number in range(1, 601)])
         first = tasks[0][0]
         self.assertEqual((first.delivery_mode, first.reply_to, first.headers["traceparent"]), (2, None, trace))
+        self.assertEqual(first.headers["baggage"], "k=v")
         self.assertNotIn("own", first.headers)
         self.publish(b"1", headers={"traceparent": trace.replace("00", "ff")})
         self.chain(target, "seq", "{}")

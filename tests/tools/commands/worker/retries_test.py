@@ -19,7 +19,7 @@ def ctl(*arguments):
 
 
 class RetryCase(WorkerCase):
-    rungs_ms = (100, 200, 300, 1_000, 3_600_000)
+    rungs_ms = (100, 200, 250, 1_000, 3_600_000)
 
     def held(self, queue):
         """All messages: also those on their way to another queue, which are not ready."""
@@ -177,11 +177,11 @@ class Traps(RetryCase):
         self.channel.confirm_delivery()
         self.channel.queue_declare(self.queue, durable=True, arguments=arguments)
         self.publish(b"task", message_id="m")
-        self.work("--once", "--retry", "300ms", self.queue, "false", expect=75)
+        self.work("--once", "--retry", "250ms", self.queue, "false", expect=75)
 
     def await_return(self):
         """The broker tries again after three minutes."""
-        until(lambda: self.held(self.rung(300)) == "1" and self.count(self.rung(300)) == 0,
+        until(lambda: self.held(self.rung(250)) == "1" and self.count(self.rung(250)) == 0,
               "an expired task that is still there")
         if LONG:
             signal.alarm(600)
@@ -219,7 +219,7 @@ class Traps(RetryCase):
     def test_a_missing_queue_gets_it_later(self):
         self.retried_into({"x-queue-type": "quorum"})
         self.channel.queue_delete(self.queue)
-        until(lambda: self.held(self.rung(300)) == "1" and self.count(self.rung(300)) == 0,
+        until(lambda: self.held(self.rung(250)) == "1" and self.count(self.rung(250)) == 0,
               "an expired task that is still there")
         self.channel.queue_declare(self.queue, durable=True, arguments={"x-queue-type": "quorum"})
         self.await_return()

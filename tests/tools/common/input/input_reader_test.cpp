@@ -529,7 +529,9 @@ TEST_CASE("a damaged row does not decide the separator") {
     CHECK(read_csv("a;1,5;x\nb;2,5;y\nc;2,5\n", {.lacks_header = true}).mentions("could be"));
     CHECK(read_csv("a\nb,1\nc,2\n", {.lacks_header = true, .columns = {"p", "s"}})
               .mentions(R"({"p":"b","s":"1"})"));
-    CHECK(read_csv("a.jpg,10\nb.jpg,20\n").tasks.starts_with("line 1: the header looks like data"));
+    CHECK(read_csv("a.jpg,10\nb.jpg,20\n")
+              .tasks.starts_with("line 1: the header looks like data, because of its cell '10'"));
+    CHECK(read_csv("Ann,ann@example.org\nBo,bo@example.org\n").mentions("cell 'ann@example.org'"));
 }
 
 TEST_CASE("a comment that fits the table is not taken as the header silently") {

@@ -78,5 +78,9 @@ TEST_CASE("facts change at the releases between those that broker.facts probes")
     CHECK_FALSE(facts_for({4, 1, 8}).has_auto_delete_race);
     CHECK(facts_for({4, 2, 0}).has_auto_delete_race);
     CHECK_FALSE(facts_for({4, 3, 0}).classic_has_consumer_timeout);
-    CHECK(facts_for({4, 4, 0}).classic_has_consumer_timeout);
+    CHECK_FALSE(facts_for({4, 4, 2}).classic_has_consumer_timeout);
+    CHECK_FALSE(facts_for({4, 3, 9}).honours_delivery_time);
+    CHECK(facts_for({4, 4, 0}).honours_delivery_time);
+    CHECK_FALSE(facts_for({4, 4, 2}).has_acquired_limit);
+    CHECK(facts_for({4, 5, 0}).has_acquired_limit);
 }

@@ -56,6 +56,16 @@ PRODUCE = [*PRODUCER, "q", "a task"]
 WORK = [*WORKER, "q", "--", "true"]
 
 
+def server_with_counts(counts, said=None):
+    """`counts()` gives the ready messages and the consumers of `q`. Every other queue is unused."""
+    def declared(channel):
+        is_work_queue = server.heard[-1][6:8] == short(b"q")
+        return method(channel, DECLARE_OK, short(b"q") + (struct.pack(">II", *counts()) if is_work_queue else bytes(8)))
+
+    server = Server({DECLARE: declared, **(said or {})})
+    return server
+
+
 class HostileCase(unittest.TestCase):
     def judge(self, ending, status):
         self.assertEqual(ending.status, status, ending.errors)
@@ -191,32 +201,29 @@ class Hostile(HostileCase):
     def test_a_queue_without_consumers_is_not_known_to_be_empty(self):
         """RabbitMQ reports this for a quorum queue whose leader is busy, though the worker
         consumes."""
-        consumers = []  # at each question about the queue, not about its rungs
+        consumers = []  # at each question about the queue
 
-        def declared(channel):
-            if server.heard[-1][6:8] == short(b"q"):
-                consumers.append(len(consumers) > 8)
-            return method(channel, DECLARE_OK, short(b"q") + struct.pack(">II", 0, consumers[-1]))
+        def counts():
+            consumers.append(len(consumers) > 8)
+            return 0, consumers[-1]
 
-        server = Server({DECLARE: declared})
+        server = server_with_counts(counts)
         self.judge(Ending([*WORKER, "--exit-when-empty", "q", "--", "true"], server), 0)
         self.assertEqual(consumers[-2:], [True, True])
 
     def test_an_idle_worker_has_one_consumer(self):
         """Another one would take tasks that are on their way, and a quorum queue counts them when
         they are given back."""
-        consumers, questions = [], []
+        consumers, questions = [], itertools.count(1)
 
         def consume(channel):
             consumers.append(channel)
             return SAID[CONSUME](channel)
 
-        def declared(channel):
-            questions.append(channel)
-            ready = 1 if len(questions) < 6 else 0
-            return method(channel, DECLARE_OK, short(b"q") + struct.pack(">II", ready, 1))
+        def counts():
+            return 1 if next(questions) < 6 else 0, 1
 
-        server = Server({CONSUME: consume, DECLARE: declared})
+        server = server_with_counts(counts, {CONSUME: consume})
         self.judge(Ending([*WORKER, "--no-roll-call", "--exit-when-empty", "q", "--", "true"], server), 0)
         self.assertEqual(len(consumers), 1)
 

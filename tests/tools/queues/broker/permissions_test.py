@@ -96,7 +96,7 @@ class Printed(RightsCase):
 
     def inspects_and_steers(self):
         self.tool(TASKWIRE, "pause", self.queue)
-        self.tool(TASKWIRE, "producer", self.queue, "held", "a", "b")  # the worker must keep a consumer
+        self.tool(TASKWIRE, "producer", self.queue, "a", "b")
         worker = self.start(self.queue, "true")
         until(lambda: "is paused" in self.tool(TASKWIRE, "status", self.queue), "the worker's answer")
         self.until_count(2)

@@ -1,13 +1,13 @@
 #!/usr/bin/env python3
 """Random runs of peek, failed, move and cancel lose no message, unless they were asked to remove it.
 
-A seed draws three queues, their limits and messages, and a few commands. At the end, every message must be in some
-queue. TASKWIRE_TEST_SEED is the first seed, and TASKWIRE_TEST_RUNS their number. Seeds run in batches that share an
-alarm.
+A seed draws three queues, their limits and messages, waiting retries, and a few commands with their users. At the end,
+every message must be in some queue. `wait` must not overlook a retry, and `failed` must not hide what it has listed.
+TASKWIRE_TEST_SEED is the first seed, and TASKWIRE_TEST_RUNS their number. Seeds run in batches that share an alarm.
 
 No client can make these combinations safe. The first two are drawn, and the command must report the loss:
-- A policy gives a target a length limit with drop-head, and the target is full. Only its length shows the limit, once
-  the oldest message is gone.
+- A full target has a length limit with drop-head that the user cannot read, because it comes from a policy or the user
+  lacks the configure permission. Only its length shows the limit, once the oldest message is gone.
 - A quorum queue is so far above its length limit that it rejects copies, and a requeue exceeds its delivery limit.
 - The command is killed or disconnected while it holds a message that is at or above the delivery limit.
 - A policy overrides a target's arguments, or consumers hide what it drops for a TTL or a limit in bytes.
@@ -40,7 +40,11 @@ LENGTH_LIMIT = 4
 RETURN_PATIENCE_S = 10  # for a message that the broker is still moving
 DELIVERY_LIMITS = [{}, *({"delivery-limit": each} for each in (0, 1, 5))]
 LENGTH_LIMITS = [{}, {"max-length": LENGTH_LIMIT}, {"max-length": LENGTH_LIMIT, "overflow": "reject-publish"}]
-POLICIES = [first | second for first, second in itertools.product(DELIVERY_LIMITS, LENGTH_LIMITS)]
+DELAYED_RETRIES = {"delayed-retry-type": "all", "delayed-retry-min": 3000, "delayed-retry-max": 3000}  # from 4.3 on
+POLICIES = [first | second | third
+            for first, second, third in itertools.product(DELIVERY_LIMITS, LENGTH_LIMITS, [{}, DELAYED_RETRIES])]
+ODD_DELAYS = {"77m": 3_600_000, "7h": 21_600_000}  # with the retry queue in which the wait starts
+USERS = {"reader": ("^$", "^$", ".*"), "operator": ("^$", ".*", ".*")}  # configure, write and read
 FAILURE_COUNTS = [0, 0, 0, 1, 1, 1, 2, 3, 6, 21]  # of a message in its source queue; 0: it is no dead letter
 BEFORE, ALARM, AFTER = PHASES = range(3)
 
@@ -60,6 +64,8 @@ class Queue:
         limits = {"arguments": {}, "policy": {}}
         for choices in (DELIVERY_LIMITS if kind == "quorum" else [{}], [{}, *LENGTH_LIMITS]):
             limits["policy" if is_ours else dice.choice(list(limits))] |= dice.choice(choices)
+        if kind == "quorum" and dice.random() < 0.25:
+            limits["policy"] |= DELAYED_RETRIES
         counts = dice.sample(FAILURE_COUNTS, dice.randint(1, 3))
         is_limited = any("max-length" in each for each in limits.values())
         size = dice.randint(0, LENGTH_LIMIT if is_limited else 8)
@@ -86,11 +92,17 @@ class Command:
     user: str = "guest"
     status: int = None
     stderr: str = ""
+    has_hidden_tasks: bool = False
+
+    def must_hide_nothing(self):
+        """True for a listing of taskwire's own failed queue, unless copies are impossible."""
+        return self.words[0] == "failed" and not self.target and not self.removes and self.source.is_ours and \
+            self.user == "guest" and self.phase != ALARM and not self.source.overflow()
 
     def excused_count(self):
         """How many messages it may have lost in one of the combinations above."""
         target = self.target
-        if target and target.overflow() == "drop-head" and "max-length" in target.policy and \
+        if target and target.overflow() == "drop-head" and ("max-length" in target.policy or self.user != "guest") and \
                 self.status == 75 and "up to 1 of its oldest are lost" in self.stderr:
             return 1
         if self.source.kind == "quorum" and self.source.overflow() == "reject-publish" and \
@@ -114,6 +126,9 @@ class Scenario:
         self.work.name = "s{}-w{}-f{}-o{}".format(seed, *(POLICIES.index(each.policy) for each in self.queues))
         self.failed.name = self.work.name + (".failed" if is_ours else dice.choice([".failed", ".dlq"]))
         self.other.name = self.work.name + ".other"
+        self.retry_delay = dice.choice(list(ODD_DELAYS))
+        self.retry_ids = [f"{self.work.name}#retry{number}" for number in range(is_ours * dice.randint(0, 2))]
+        self.wait_status = None
         self.commands = sorted((self.draw_command(dice) for _ in range(dice.randint(2, 4))),
                                key=lambda each: each.phase)
         self.names, self.found = [], set()
@@ -141,9 +156,11 @@ class Scenario:
             Command([*on_failed, "rm", *dice.choice([[failed_id], ["all", "-y", "--match", failed_id]])],
                     self.failed, removes=(failed_id,)),
             *[Command(["cancel", *failed, *copy, *dice.choice([[], [], ["--dry-run"]]), self.work.name,
-                       some_id(self.work)], self.work, self.failed)] * 2])
+                       dice.choice([some_id(self.work), *self.retry_ids[:1]])], self.work, self.failed)] * 2,
+            *[Command(["peek", "--retries", self.work.name], self.work),
+              Command(["move", "--retries", self.work.name], self.work, self.work)] * len(self.retry_ids)])
         return dataclasses.replace(command, phase=dice.choice([BEFORE, BEFORE, ALARM, AFTER]),
-                                   user="reader" if dice.random() < 0.1 else "guest")
+                                   user=dice.choices(["guest", "operator", "reader"], [6, 3, 1])[0])
 
     def declare(self, name, arguments):
         self.channel.queue_declare(name, durable=True, arguments={f"x-{key}": arguments[key] for key in arguments})
@@ -167,13 +184,30 @@ class Scenario:
         for queue in self.queues:
             self.declare(queue.name, {"queue-type": queue.kind} |
                          (self.our_arguments(queue) if queue.is_ours else queue.arguments))
+        if self.retry_ids:
+            self.leave_retries()
         self.publish()
         for queue in self.queues:
-            until(lambda: self.channel.queue_declare(queue.name, passive=True).method.message_count == len(queue.ids),
-                  f"the messages of {queue.name}")
+            until(lambda: self.count(queue) == len(queue.ids), f"the messages of {queue.name}")
         if self.other.has_consumer:
             self.channel.basic_qos(prefetch_count=1)
             self.channel.basic_consume(self.other.name, lambda *delivery: self.found.add(delivery[3].decode()))
+
+    def count(self, queue):
+        return self.channel.queue_declare(queue.name, passive=True).method.message_count
+
+    def taskwire(self, *words, user="guest"):
+        url = self.node.url.replace("guest:", user + ":")
+        return subprocess.run([TASKWIRE, *words], env=os.environ | {"AMQP_URL": url}, text=True,
+                              stdin=subprocess.DEVNULL, capture_output=True, timeout=PATIENCE_S)
+
+    def leave_retries(self):
+        for name in self.retry_ids:
+            self.channel.basic_publish("", self.work.name, name, pika.BasicProperties(message_id=name, delivery_mode=2))
+        self.taskwire("worker", "--retry", self.retry_delay, "--max-tasks", str(len(self.retry_ids)), "--no-roll-call",
+                      self.work.name, "false")
+        self.names.append(f"{self.work.name}.retry.{ODD_DELAYS[self.retry_delay]}")
+        self.wait_status = self.taskwire("wait", "--timeout", "3s", self.work.name).returncode
 
     def publish(self):
         """Dead letters fail in a queue of this thread, which dead-letters them by their routing key."""
@@ -201,14 +235,14 @@ class Scenario:
     def run(self, phase):
         for command in self.commands:
             if command.phase == phase:
-                url = self.node.url.replace("guest:", command.user + ":")
-                done = subprocess.run([TASKWIRE, *command.words], env=os.environ | {"AMQP_URL": url}, text=True,
-                                      stdin=subprocess.DEVNULL, capture_output=True, timeout=PATIENCE_S)
+                count_before = self.count(command.source) if command.must_hide_nothing() else 0
+                done = self.taskwire(*command.words, user=command.user)
                 command.status, command.stderr = done.returncode, done.stderr
+                command.has_hidden_tasks = count_before > 0 and self.count(command.source) < count_before
 
     def judge(self):
         """Empties and deletes the queues. Returns a verdict, and the lost messages."""
-        expected = {name for queue in self.queues for name in queue.ids} - \
+        expected = {name for queue in self.queues for name in queue.ids}.union(self.retry_ids) - \
             {name for command in self.commands for name in command.removes}
         excused_count = sum(command.excused_count() for command in self.commands)
 
@@ -227,6 +261,8 @@ class Scenario:
         lost = sorted(expected - self.found)
         if any(command.status not in (0, 1, 75, 77, 78) for command in self.commands):
             return "unexpected status", lost
+        if self.wait_status not in (None, 75) or any(command.has_hidden_tasks for command in self.commands):
+            return "hidden", lost
         return "lost" if len(lost) > excused_count else "reported loss" if lost else "kept", lost
 
     def __str__(self):
@@ -236,7 +272,10 @@ class Scenario:
 
 
 def set_policies(node):
-    for number, policy in enumerate(POLICIES[1:], 1):
+    unknown_keys = DELAYED_RETRIES if node.version() < (4, 3) else ()
+    for number, drawn in enumerate(POLICIES):
+        if not (policy := {key: value for key, value in drawn.items() if key not in unknown_keys}):
+            continue
         pattern = f"-w{number}-f[0-9]+-o[0-9]+$|-f{number}-o[0-9]+[.](failed|dlq)$|-o{number}[.]other$"
         node.call(f'ok = rabbit_policy:parse_set(<<"/">>, <<"p{number}">>, <<"{pattern}">>, '
                   f'<<{json.dumps(json.dumps(policy))}>>, <<"0">>, <<"queues">>, <<"test">>).')
@@ -258,8 +297,10 @@ class Ledger(unittest.TestCase):
         node = self.enterContext(own_broker())
         threads = self.enterContext(concurrent.futures.ThreadPoolExecutor(THREAD_COUNT))
         set_policies(node)
-        node.call('M = rabbit_auth_backend_internal, U = <<"reader">>, M:add_user(U, <<"guest">>, U), '
-                  'M:set_permissions(U, <<"/">>, <<"^$">>, <<"^$">>, <<".*">>, U).')
+        for user, patterns in USERS.items():
+            permissions = ", ".join(f'<<"{each}">>' for each in patterns)
+            node.call(f'M = rabbit_auth_backend_internal, U = <<"{user}">>, M:add_user(U, <<"guest">>, U), '
+                      f'M:set_permissions(U, <<"/">>, {permissions}, U).')
         first = int(os.environ.get("TASKWIRE_TEST_SEED", 0))
         seeds = range(first, first + int(os.environ.get("TASKWIRE_TEST_RUNS", 1000 if LONG else 48)))
         version = node.version()

@@ -78,7 +78,7 @@ class Listing(ApiCase):
         producer = self.start_with_api("producer", "--wait", "--wait-grace", "1ms", self.queue, "task")
         self.work("--once", "--reply", "--retry", "77m", self.queue, "false", expect=75)
         self.hear(producer, "waiting for the retries")
-        self.assertIn(self.rung(77 * 60_000), self.with_api("move", self.queue, self.failed)[1])
+        self.assertIn(self.rung(3_600_000), self.with_api("move", self.queue, self.failed)[1])
         self.assertIn("deleted 1 waiting", self.with_api("purge", "-y", "--waiting", self.queue)[1])
         self.finish(producer, 75)
 

@@ -30,6 +30,12 @@ TEST_CASE("work is done when three empty samples agree") {
     CHECK_FALSE(is_done_after([](queue_status& sample) { sample.workers[0].id = "another"; }));
     CHECK_FALSE(is_done_after([](queue_status& sample) { sample.retry_queues["new"] = 0; }));
     CHECK_FALSE(is_done_after([](queue_status& sample) { sample.waiting.reset(); }));
+    CHECK_FALSE(is_done_after([](queue_status& sample) { sample.held_back = 1; }));
+    CHECK_FALSE(is_done_after([](queue_status& sample) { sample.lease_markers = 1; }));
+    CHECK(is_done_after([](queue_status& sample) { // the listing has all lease queues
+        sample.lease_markers = 1;
+        sample.names = name_source::listing;
+    }));
     CHECK_FALSE(is_done_after([](queue_status& sample) { sample.silent_workers = 1; }));
     CHECK_FALSE(
         is_done_after([](queue_status& sample) { sample.coverage = roll_call_coverage::moving; }));

@@ -204,7 +204,9 @@ option_group ending_options(worker_options& out) {
           "error, unless you give --create or --bind.",
           traits::distinctive},
          {"--exit-when-idle", takes::time(out.exit_when_idle), "Exit after TIME without a task",
-          "The worker does not wait for delayed tasks or pending retries.", traits::distinctive},
+          "The worker does not wait for delayed tasks or pending retries, but one that passes "
+          "through the queue counts as a task.",
+          traits::distinctive},
          {"--max-tasks", takes::number(out.task_count_max), "Exit after N tasks"},
          {"--once", takes::nothing(out.runs_once), "Exit after one task",
           "The status is 75 if the task has failed and waits for a retry.", traits::distinctive},

@@ -66,7 +66,9 @@ asio::awaitable<bool> lease_client::publish(const scheduling::action::lease& ste
     copy.put_on_lease(step.queue, step.turn);
     copy.note_delay(step.copy.delay);
     const auto outcome = co_await by_.publish(step.queue, copy.message(), task.body());
-    if (!outcome.confirmed())
+    if (outcome.confirmed())
+        co_await markers_.extend();
+    else
         tell(step.queue, std::format("{} ({})", to_string(outcome.what()), outcome.text()));
     co_return outcome.confirmed();
 }
@@ -89,6 +91,8 @@ asio::awaitable<std::optional<error>> lease_client::remove(std::string queue) {
     } catch (const error& fault) {
         co_return fault;
     }
+    const std::function<bool()> has_leases = [this] { return !declared_.empty(); };
+    co_await markers_.withdraw(has_leases);
     co_return std::nullopt;
 }
 

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <commands/worker/publish/marker_publisher.hpp>
 #include <commands/worker/scheduler/leases.hpp>
 #include <common/console/reporter.hpp>
 #include <common/task_format/format.hpp>
@@ -22,7 +23,12 @@ class lease_client {
     /// `time`: until a copy goes back to `queue`.
     lease_client(control_channel& by, uuid_source& ids, std::string queue,
                  std::chrono::milliseconds time, reporter& say)
-        : by_(by), ids_(ids), queue_(std::move(queue)), time_(time), say_(say) {}
+        : by_(by),
+          ids_(ids),
+          queue_(std::move(queue)),
+          time_(time),
+          say_(say),
+          markers_(by, queue_, ids.next(), time, say) {}
 
     /// `task` and `id` are what it is about.
     asio::awaitable<scheduling::lease_answer>
@@ -45,6 +51,7 @@ class lease_client {
     std::string queue_;
     std::chrono::milliseconds time_;
     reporter& say_;
+    marker_publisher markers_;
     std::vector<std::string> declared_;
 };
 

@@ -25,7 +25,7 @@ bool is_direct(std::string_view reply_to) {
     return reply_to.starts_with("amq.rabbitmq.reply-to");
 }
 
-/// A chained task belongs to the same trace as its parent.
+/// A chained task belongs to the same trace as its parent, and carries its baggage.
 task_properties inherited_from(const delivery& parent) {
     const auto text_of = [headers = parent.headers()](std::string_view name) {
         const auto value = headers.find(name);
@@ -33,6 +33,8 @@ task_properties inherited_from(const delivery& parent) {
     };
     task_properties result;
     add_trace_context(result.headers, text_of(trace_parent_header), text_of(trace_state_header));
+    if (const std::string_view baggage = text_of(baggage_header); !baggage.empty())
+        result.headers.emplace_back(baggage_header, baggage);
     return result;
 }
 

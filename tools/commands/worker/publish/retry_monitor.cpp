@@ -1,5 +1,6 @@
 #include <commands/worker/publish/retry_monitor.hpp>
 
+#include <common/task_format/lease_markers.hpp>
 #include <queues/broker/advice.hpp>
 #include <queues/broker/related_queues.hpp>
 
@@ -17,6 +18,8 @@ constexpr std::chrono::seconds move_time_max{1};
 constexpr std::chrono::seconds check_interval_max{60};
 constexpr std::chrono::seconds check_interval_min{1};
 constexpr std::chrono::milliseconds check_lead{500};
+/// After this time, other workers may have created queues that the last search has not seen.
+constexpr std::chrono::minutes search_validity{1};
 /// A run that waits for tasks in such a retry queue says so.
 constexpr std::chrono::seconds long_wait{10};
 /// How often a retry queue is renewed. One with tasks seldom, and never at once: up to RabbitMQ 4.2
@@ -145,11 +148,14 @@ asio::awaitable<std::vector<std::string>> retry_monitor::find_other_queues() {
     std::vector<std::string> names = retry_queues_of(queue_, with_round_delays(delays_), facts);
     for (const std::string& known : known_queues())
         std::erase(names, known);
-    const queue_answers found = co_await counter_.survey_in_parallel(names);
+    std::vector<std::string> surveyed = names;
+    surveyed.push_back(marker_queue_of(queue_)); // asking now saves a round trip
+    const queue_answers found = co_await counter_.survey_in_parallel(surveyed);
+    may_have_marker_queue_ = !is_missing_in(found, surveyed.back());
     std::erase_if(names, [&found](const std::string& name) { return is_missing_in(found, name); });
     for (const std::string& name : names)
         entry_for(name).is_missing = false;
-    has_searched_ = true;
+    search_due_ = clock::now() + search_validity;
     co_return names;
 }
 
@@ -175,12 +181,12 @@ retry_monitor::count_all(std::vector<std::string> names) {
 /// again after a wait, in which other workers may have created further queues.
 asio::awaitable<std::optional<std::uint64_t>> retry_monitor::count_waiting() {
     std::optional<std::uint64_t> total = co_await count_all(known_queues());
-    if (total == 0U && !has_searched_) {
+    if (total == 0U && clock::now() >= search_due_) {
         const std::vector<std::string> others = co_await find_other_queues();
         total = co_await count_all(others);
     }
     if (total > 0U)
-        has_searched_ = false;
+        search_due_ = {};
     co_return total == 0U && may_be_moving() ? std::nullopt : total;
 }
 

@@ -43,6 +43,8 @@ class retry_monitor : public service {
     /// Returns a lower bound on the waiting tasks. It is 0 only if no task waits in a retry queue
     /// or is on its way back, and empty if that is unknown. *Errors*: throws taskwire::error.
     asio::awaitable<std::optional<std::uint64_t>> count_waiting();
+    /// False if count_waiting() has seen that there is no queue of lease markers.
+    bool may_have_marker_queue() const { return may_have_marker_queue_; }
     /// True if tasks of this worker have vanished while they waited.
     bool has_lost_tasks() const { return has_lost_tasks_; }
 
@@ -78,7 +80,8 @@ class retry_monitor : public service {
     std::list<retry_queue> queues_; // it grows while coroutines go through it
     clock::time_point check_at_ = {};
     clock::time_point moving_until_ = {};
-    bool has_searched_ = false;
+    clock::time_point search_due_ = {};
+    bool may_have_marker_queue_ = true;
     bool has_lost_tasks_ = false;
     bool is_forbidden_ = false; // to check at all
     bool may_renew_ = true;

@@ -56,7 +56,8 @@ queue_access choose_access(const scheduler_options& options, std::size_t queue,
     }
     if (options.batch_size > 1)
         return fetching{needs_consumer(traits) ? pinned : standing};
-    const standing_consumers all{options.consumer_count, options.prefetch / options.consumer_count};
+    const std::size_t count = std::min(options.consumer_count, consumer_count_max);
+    const standing_consumers all{count, options.prefetch / count, options.prefetch % count};
     if (needs_consumer(traits))
         return pinned_consumer{all};
     return all;

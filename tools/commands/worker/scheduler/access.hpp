@@ -12,8 +12,14 @@ namespace taskwire::tools::scheduling {
 /// cancelled while the worker has no room.
 struct standing_consumers {
     std::size_t count = 0;
-    std::size_t prefetch = 1; // per consumer
+    std::size_t prefetch = 1;  // per consumer
+    std::size_t remainder = 0; // so many consumers get one more
 };
+
+/// Each consumer has a channel, and from RabbitMQ 4.4.1 on a connection has only 256 by default.
+/// The others are for the worker's services, and for channels that are still closing. Further slots
+/// share these consumers.
+inline constexpr std::size_t consumer_count_max = 200;
 
 /// Like standing_consumers, but the last consumer stays subscribed even while the worker has no
 /// room for another task. A pinned consumer is used for a queue that has a single active consumer,

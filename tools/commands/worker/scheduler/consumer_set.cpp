@@ -137,8 +137,10 @@ std::size_t consumer_set::usable_count(std::size_t queue) const {
 }
 
 std::size_t consumer_set::prefetch_of(std::size_t consumer) const {
-    const queue_access& access = queues_[consumers_[consumer].queue].access;
-    return std::min<std::size_t>(consumers_of(access).prefetch * (consumer == doubled_ ? 2 : 1),
+    const queue_state& group = queues_[consumers_[consumer].queue];
+    const standing_consumers all = consumers_of(group.access);
+    const std::size_t extra = consumer - group.first < all.remainder ? 1 : 0;
+    return std::min<std::size_t>(all.prefetch * (consumer == doubled_ ? 2 : 1) + extra,
                                  consumer_prefetch_max);
 }
 

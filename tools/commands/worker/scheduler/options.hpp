@@ -38,7 +38,8 @@ struct scheduler_options {
     std::size_t batch_size = 1; // tasks in one run, at most
     /// The most tasks that the worker holds, running or not; at least slot_count × batch_size.
     std::size_t prefetch = 1;
-    /// A worker with a single queue divides the prefetch among this many consumers.
+    /// A worker with a single queue divides the prefetch among this many consumers; but see
+    /// consumer_count_max.
     std::size_t consumer_count = 1;
     /// True if tasks are printed rather than run. A slot is then only a place in the output buffer,
     /// so the worker may keep all slots filled.

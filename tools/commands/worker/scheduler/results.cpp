@@ -14,8 +14,8 @@ namespace {
 constexpr std::chrono::seconds signal_spread{1};
 constexpr std::chrono::seconds command_wait_max{10};
 
-/// Makes `copy` a delayed task that starts after `delay`, because there may be no retry queue for
-/// exactly this delay.
+/// Makes `copy` a delayed task that starts after `delay`, for a delay that has no retry queue of
+/// its own.
 void postpone_copy(outgoing& copy, std::chrono::milliseconds delay) {
     copy.retry_queue = next_delay_step(std::max(delay, delay_queue_times().front())).time;
     copy.retry_in = std::clamp(delay, std::chrono::milliseconds{1}, copy.retry_queue);
@@ -173,8 +173,8 @@ void scheduler::fail(task& held_task, run_result result) {
         copy.to = destination::retry_queue;
         copy.retry_queue = next.delay;
         copy.retry_in = end.retry_in;
-        if (result.requested_delay) {
-            end.retry_in = *result.requested_delay;
+        if (result.requested_delay || !is_round_delay(next.delay)) {
+            end.retry_in = result.requested_delay.value_or(end.retry_in);
             postpone_copy(copy, end.retry_in);
         }
         break;

@@ -54,15 +54,7 @@ asio::awaitable<std::optional<std::uint64_t>> dead_node_check::count_unexplained
     if (counts.consumers <= own_consumer_count) // a busy leader reports no consumers
         co_return counts.consumers == own_consumer_count ? stats::count(0) : std::nullopt;
 
-    if (!reader_)
-        reader_.emplace(
-            context_.pool,
-            stats::reader_options{.retries = {},
-                                  .after_roll_call = [](stats::queue_status&) { return false; }});
-    const std::vector<std::string> names{queue_.name};
-    const std::vector<stats::queue_status> found =
-        co_await reader_->read(names, stats::rigor::light);
-    const stats::queue_status& sample = found.front();
+    const stats::queue_status sample = co_await call_roll();
     if (sample.roll_call_refusal && is_channel_error(*sample.roll_call_refusal) &&
         !is_away(*sample.roll_call_refusal)) {
         give_up(advise(*sample.roll_call_refusal, queue_.context).problem);
@@ -75,6 +67,18 @@ asio::awaitable<std::optional<std::uint64_t>> dead_node_check::count_unexplained
     });
     co_return scheduling::saturating_sub(sample.other_consumers().value_or(0),
                                          has_answered ? 0 : own_consumer_count);
+}
+
+asio::awaitable<stats::queue_status> dead_node_check::call_roll() {
+    if (!reader_)
+        reader_.emplace(
+            context_.pool,
+            stats::reader_options{.retries = {},
+                                  .after_roll_call = [](stats::queue_status&) { return false; }});
+    const std::vector<std::string> names{queue_.name};
+    const std::vector<stats::queue_status> found =
+        co_await reader_->read(names, stats::rigor::light);
+    co_return found.front();
 }
 
 /// Asks the broker for the queue's type unless it is known. A worker without the configure

@@ -26,6 +26,8 @@ class dead_node_check {
     void on_disconnected();
     /// Call it when the queue is empty. *Errors*: throws taskwire::error.
     asio::awaitable<bool> may_hold_tasks();
+    /// Returns the queue's counts and workers. *Errors*: throws taskwire::error.
+    asio::awaitable<stats::queue_status> call_roll();
 
   private:
     /// Returns nothing if the broker has given no reliable count.

@@ -2,6 +2,8 @@
 
 #include <common/cli/shell_word.hpp>
 #include <common/cli/suggested_command.hpp>
+#include <common/task_format/lease_markers.hpp>
+#include <queues/stats/status_text.hpp>
 
 #include <algorithm>
 #include <format>
@@ -181,8 +183,8 @@ asio::awaitable<empty_check::finding> empty_check::check() {
     const auto may_be_moving = [](const work_queue& each) { return each.retries.may_be_moving(); };
     if (std::ranges::any_of(context_.queues, may_be_moving))
         co_return finding{};
-    for (const step next :
-         {step::work_queue, step::retry_queues, step::dead_node, step::proof, step::held_back}) {
+    for (const step next : {step::work_queue, step::retry_queues, step::leases, step::dead_node,
+                            step::proof, step::held_back}) {
         for (work_queue& each : context_.queues) {
             if (each.loss)
                 continue;
@@ -207,6 +209,8 @@ asio::awaitable<bool> empty_check::finds_no_task(work_queue& queue, step next) {
     bool is_empty = false;
     if (next == step::retry_queues) {
         is_empty = co_await are_retry_queues_empty(queue);
+    } else if (next == step::leases) {
+        is_empty = co_await are_leases_empty(queue);
     } else if (next == step::dead_node) {
         const bool may_hold_tasks = co_await dead_node.may_hold_tasks();
         is_empty = !may_hold_tasks;
@@ -239,6 +243,41 @@ asio::awaitable<bool> empty_check::are_retry_queues_empty(work_queue& queue) {
     if (queue.delivery_count == delivered) // otherwise a counted task may be back already
         outages_[queue.number].awaited.on_waiting(waiting.value_or(0));
     co_return waiting == 0U;
+}
+
+/// Markers do not show whether their worker is alive. But if a worker is running a leased task and
+/// is not shutting down, it will get any task that returns, so this one need not wait.
+asio::awaitable<bool> empty_check::are_leases_empty(const work_queue& queue) {
+    if (!queue.retries.may_have_marker_queue())
+        co_return true;
+    const bool is_withdrawing = context_.tasks.has_leases(); // its own markers are about to go
+    queue_answer answer;
+    const std::function<asio::awaitable<void>()> count = [&]() -> asio::awaitable<void> {
+        try {
+            answer = co_await context_.counter.survey(marker_queue_of(queue.name),
+                                                      proof::without_consumers);
+        } catch (const error&) { // a user who may not use leases
+            answer = no_such_queue{};
+        }
+    };
+    co_await with_channel(count);
+    const auto* counts = std::get_if<queue_counts>(&answer);
+    if (counts == nullptr || count_markers(*counts) == 0)
+        co_return !std::holds_alternative<no_count>(answer);
+    if (is_withdrawing)
+        co_return false;
+    const stats::queue_status sample = co_await dead_nodes_[queue.number].call_roll();
+    const auto stays_with_lease = [](const worker_report& each) {
+        return each.runs_leased_task() && each.not_ready.empty();
+    };
+    if (std::ranges::any_of(sample.workers, stays_with_lease))
+        co_return true;
+    context_.log.warning_once(
+        std::format("the queue is empty; waiting, because {}",
+                    std::ranges::none_of(sample.workers, &worker_report::runs_leased_task)
+                        ? stats::describe_lost_lease(queue.name)
+                        : "a worker with a long task is shutting down"));
+    co_return false;
 }
 
 /// True if the queue's leader, with a majority, has found no task. The worker waits for such a

@@ -35,14 +35,14 @@ class empty_check : public service {
     void on_disconnected(const close_reason& reason);
     void on_reconnected();
 
-    /// Whether no task is in a work queue or a retry queue, on its way between them, or held by a
-    /// dead node.
+    /// Whether no task is in a work queue or a retry queue, on its way between them, in the lease
+    /// of a dead worker, or held by a dead node.
     asio::awaitable<finding> check();
     /// True if the check has given up on retries that were due, but never returned to their queue.
     bool has_lost_tasks() const { return has_lost_tasks_; }
 
   private:
-    enum class step { work_queue, retry_queues, dead_node, proof, held_back };
+    enum class step { work_queue, retry_queues, leases, dead_node, proof, held_back };
 
     /// The tasks of one queue that have failed in this worker, and have not been delivered to it
     /// again.
@@ -67,6 +67,7 @@ class empty_check : public service {
     asio::awaitable<bool> is_queue_empty(const work_queue& queue, bool needs_proof);
     asio::awaitable<bool> is_proven_empty(const work_queue& queue);
     asio::awaitable<bool> are_retry_queues_empty(work_queue& queue);
+    asio::awaitable<bool> are_leases_empty(const work_queue& queue);
     asio::awaitable<void> with_channel(std::function<asio::awaitable<void>()> request);
     void on_outage(const work_queue& queue);
     bool are_retries_back(const work_queue& queue);

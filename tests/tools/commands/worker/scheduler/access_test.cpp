@@ -20,6 +20,14 @@ std::vector<std::size_t> prefetches_of(const scheduler_options& options) {
 
 } // namespace
 
+TEST_CASE("many slots share as many consumers as fit a connection's default channels") {
+    for (const std::size_t slot_count : {200U, 201U, 300U, 399U, 1'000U}) {
+        const std::vector<std::size_t> prefetches = prefetches_of(with_slots(slot_count));
+        CHECK(prefetches.size() == 200);
+        CHECK(std::ranges::fold_left(prefetches, std::size_t{0}, std::plus{}) == slot_count);
+    }
+}
+
 TEST_SUITE("consumers of several queues") {
     TEST_CASE("divide the prefetch by weight, unless only a fetch gives the right task") {
         scheduler_options options{.slot_count = 2, .prefetch = 64, .weights = {3, 1}};

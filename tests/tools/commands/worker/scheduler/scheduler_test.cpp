@@ -409,6 +409,16 @@ TEST_SUITE("scheduler") {
     }
 }
 
+TEST_CASE("a delay that is not round goes through the retry queues of delayed tasks") {
+    for (const auto& [delay, queue] : {std::array{32'000ms, 10'000ms}, std::array{300ms, 1'000ms},
+                                       std::array{30'000ms, 30'000ms}}) {
+        fixture worker({.retries = {.delays = {.times = {delay}}, .jitter_percent = 0}});
+        const outgoing copy = worker.end(worker.deliver("a"), run_status::failed).message();
+        CHECK(copy.retry_queue == queue);
+        CHECK(copy.starts_in == (delay == queue ? std::nullopt : std::optional(delay)));
+    }
+}
+
 TEST_CASE("a requested delay goes through the retry queues of delayed tasks") {
     for (const auto& [asked, queue, first] :
          {std::array{30'000ms, 10'000ms, 10'000ms}, std::array{200ms, 1'000ms, 200ms}}) {
