@@ -101,7 +101,7 @@ def run(states):
     home.call("rabbit:stop().")
     states.ask_now("its application was stopped", stopped, long_name)
     home.call("rabbit:start().")
-    home.stop_alone()
+    home.do("stop")
     states.ask_now("its node was stopped in order", stopped, long_name)
     killed.do("kill")
     states.ask("its node was killed", "killed")

@@ -83,7 +83,7 @@ def take_failed(url):
         return collections.Counter(map(int, iter(lambda: channel.basic_get(f"{QUEUE}.failed", auto_ack=True)[2], None)))
 
 
-def survive(arguments, cluster, gate, node, fault):
+def survive(arguments, cluster, gate, node, verb):
     others = [each.url for each in cluster.nodes if each is not node]
     urls = ",".join([node.url, *others])
     wait = [TASKWIRE, "producer", "--wait", QUEUE, "-u"]
@@ -102,7 +102,7 @@ def survive(arguments, cluster, gate, node, fault):
         fcntl.flock(gate, fcntl.LOCK_EX)
         for _ in range(BACKLOG):
             tick()
-        meanwhile(lambda: tick(rate=2), fault)  # slowly, or the backlog would depend on the machine
+        meanwhile(lambda: tick(rate=2), node.do, verb)  # slowly, or the backlog would depend on the machine
         fcntl.flock(gate, fcntl.LOCK_UN)
         down_at = time.monotonic()
         for _ in range(arguments.down * arguments.rate):
@@ -135,10 +135,9 @@ def main():
             QUEUE, sys.executable, "-Sc", HANDLER, gate.name]))
         stack.callback(worker.kill)
         slowest = 0
-        for kind, node in zip(["stop"] * arguments.stops + ["kill"], itertools.cycle(cluster.nodes)):
-            print(kind, flush=True)
-            fault = node.stop_alone if kind == "stop" else lambda: node.do("kill")
-            slowest = max(slowest, survive(arguments, cluster, gate, node, fault))
+        for verb, node in zip(["stop"] * arguments.stops + ["kill"], itertools.cycle(cluster.nodes)):
+            print(verb, flush=True)
+            slowest = max(slowest, survive(arguments, cluster, gate, node, verb))
         assert slowest <= LATENCY_MAX_S, f"a new call has taken {slowest:.1f} s"
 
 

@@ -82,7 +82,7 @@ class Rolling:
         self.fleet = Fleets(folder, Patient(), urls, arguments.rate)
 
     def restart(self, node, stop_s):
-        meanwhile(self.fleet.tick, node.stop_alone)
+        meanwhile(self.fleet.tick, node.do, "stop")
         end = time.monotonic() + stop_s
         until(lambda: time.monotonic() >= end, "the next start", self.fleet.tick)
         meanwhile(self.fleet.tick, node.do, "resume")

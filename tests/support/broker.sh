@@ -85,7 +85,7 @@ shares_epmd() { [[ $peer ]] && is_on_loopback; }
 # yet.
 is_dead() { # is_dead PID
     local stat
-    { stat=$(<"/proc/$1/stat"); } 2>/dev/null || return 0
+    { read -r stat <"/proc/$1/stat"; } 2>/dev/null || return 0 # a failed $(<FILE) would end the script
     [[ ${stat##*) } == [ZX]* ]]
 }
 
@@ -297,8 +297,17 @@ halt() {
     rm -f "$dir/node.pid"
 }
 
+epmd_serves_peers() {
+    local names
+    names=$(epmd -port "$epmd_port" -names 2>/dev/null | grep -v "^name ${node%@*} ") || true
+    [[ $names == *'name taskwire-'* ]]
+}
+
+# A node that loses its port mapper starts another within a minute, which would occupy the port at
+# the next boot. So the first node of a cluster leaves it running, and must be stopped last.
 halt_epmd() {
     if ! shares_epmd && epmd_alive; then
+        ! epmd_serves_peers || return 0
         kill -TERM "$(<"$dir/epmd.pid")" 2>/dev/null || true
         await_false epmd_alive
     fi

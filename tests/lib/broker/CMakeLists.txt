@@ -1,5 +1,7 @@
 taskwire_add_test(broker-log extra BROKER EVERY_VERSION
     COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/log_test.py)
+taskwire_add_test(broker-boot extra OWN_BROKER NEWEST_VERSION_FIRST
+    COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/boot_test.py)
 
 # The client against a real broker.
 if(TARGET taskwire_client)

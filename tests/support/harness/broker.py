@@ -11,7 +11,6 @@ import tempfile
 import time
 
 from harness.paths import BROKER_DIR, BROKER_SH
-from harness.process import is_running
 from harness.waiting import RECOVERY_S, until
 
 STOP_SIGNALS = (signal.SIGINT, signal.SIGTERM)
@@ -128,12 +127,6 @@ class Broker:
     def pid(self):
         with open(os.path.join(self.folder, "node.pid"), encoding="ascii") as file:
             return int(file.read())
-
-    def stop_alone(self):
-        """An orderly stop of the node without its port mapper, which serves the other nodes, too."""
-        pid = self.pid()
-        os.kill(pid, signal.SIGTERM)
-        until(lambda: not is_running(pid), "a node that ends", patience_s=RECOVERY_S)
 
     def suspend(self):
         """Returns when the last of its threads has stopped: until then it may still confirm."""
