@@ -52,8 +52,7 @@ command_help delete_help() {
              "Queues can share a failed queue. So QUEUE.failed stays if it has tasks that did not "
              "come from QUEUE, and a failed queue with another name always stays.",
              "Without --api-url, the lease queue of a killed worker is found only once its task "
-             "has "
-             "returned to QUEUE, and tasks that a quorum queue holds back are deleted without "
+             "has returned to QUEUE, and tasks that a quorum queue holds back are deleted without "
              "being counted."},
         .common_options = {"--yes", "--url", "--api-url"},
         .statuses =

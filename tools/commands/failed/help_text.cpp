@@ -24,8 +24,7 @@ command_help help_text() {
              "or a unique prefix of at least four characters. show takes one ID.",
              "ls and show keep all tasks and their order, unless a length limit drops tasks. Only "
              "in a classic queue does ls --limit avoid reading all tasks. Other readers cannot see "
-             "the tasks "
-             "that this command is holding.",
+             "the tasks that this command is holding.",
              "A retried task keeps its id and history, and starts again at attempt 1. It is "
              "removed from the failed queue only after the broker has confirmed it in QUEUE. If "
              "this command is killed in between, the task is in both queues and can run twice. "

@@ -26,8 +26,8 @@ enum class requeue_risk {
 /// Up to RabbitMQ 4.2, each requeue counts towards a quorum queue's limit, and after 4.4 a
 /// policy can make it count again. On 4.3 and 4.4 it is free, but a dead letter brings along the
 /// count of its source queue, and any requeue drops it if that count is above the limit. Other
-/// messages have survived their count in this very queue. Source: RabbitMQ 4.3.5, rabbit_fifo.erl,
-/// maybe_set_msg_delivery_count/2 and return_one/8.
+/// messages have survived their count in this very queue.
+/// Source: RabbitMQ 4.3.5, rabbit_fifo.erl, maybe_set_msg_delivery_count/2 and return_one/8.
 class requeue_rule {
   public:
     requeue_rule() = default;
