@@ -12,7 +12,8 @@ connections::connections(const strand& executor, const connect_options& target,
     : connection_pool(executor, target, options.shared, log),
       tasks_(tasks),
       may_overflow_(std::ranges::any_of(options.queues, [&target](const queue_choice& each) {
-          constexpr std::size_t refusal_size_max = 140; // without the queue's name and the vhost
+          // The size of the broker's error text, without the names of the queue and the vhost.
+          constexpr std::size_t refusal_size_max = 140;
           return refusal_may_overflow(each.name, target, refusal_size_max);
       })) {
     on_blocked(purpose::control, [&log](bool is_alarm, std::string_view reason) {
@@ -49,8 +50,10 @@ asio::awaitable<side_channel> connections::open_side_channel(request_risk risk) 
     co_return side_channel(control_);
 }
 
-/// The broker refuses the probe in any case, so that monitoring sees no unroutable message. It
-/// checks the permission before the expiration. Source: RabbitMQ, rabbit_channel.erl.
+/// Tests the permission to publish with a message whose expiration is invalid. The broker refuses
+/// that message in any case, so monitoring sees no unroutable message. The error code shows whether
+/// the user may publish, because the broker checks the permission before the expiration.
+/// Source: RabbitMQ, rabbit_channel.erl.
 asio::awaitable<std::string> connections::find_publish_refusal() {
     if (may_publish_)
         co_return "";

@@ -22,7 +22,8 @@ constexpr std::chrono::milliseconds longest_task = std::chrono::hours{24 * 365};
 constexpr std::chrono::seconds leases_end_time_max{5};
 constexpr std::chrono::seconds fetch_end_time_max{5};
 
-/// RabbitMQ closes a connection that reads nothing for 30 s.
+/// The longest time that the worker stops reading to wait for buffer space. RabbitMQ closes a
+/// connection whose client reads nothing for 30 s.
 constexpr std::chrono::seconds space_wait_max{10};
 /// How much a connection may read ahead while the worker waits for buffer space.
 constexpr std::size_t read_ahead_bytes_max = std::size_t{1} << 20U;
@@ -302,7 +303,8 @@ void driver::on_delivery(const scheduling::origin& origin, delivery_source sourc
     }
     facts.extends_timeout = extends_timeout(scheduler_.options()) && !queue.keeps_timeout &&
                             !message->consumer_tag().empty();
-    facts.is_from_classic_queue = queue.consumer_arguments.empty(); // it refuses the argument
+    // The consumer arguments are dropped for a classic queue, which refuses x-consumer-timeout.
+    facts.is_from_classic_queue = queue.consumer_arguments.empty();
     if (cancellations& selections = cancellations_[origin.queue]; !selections.is_empty())
         facts.is_cancelled = selections.on_delivery(*message, facts.id, clock::now());
     report_.on_delivery(origin.queue, facts);

@@ -65,7 +65,8 @@ std::string describe_command(const worker_options& options, const task_command& 
     return std::string(trimmed(line));
 }
 
-/// The command line for a task, and the variables that it names. Errors: why the task is unfit.
+/// Returns the command line for a task, and the values of the variables that the line names.
+/// *Errors*: returns why the task is unfit.
 std::expected<std::string, std::string> describe_run(const delivery& message, const task_info& task,
                                                      const worker_options& options) {
     if (const auto unfit =
@@ -79,7 +80,7 @@ std::expected<std::string, std::string> describe_run(const delivery& message, co
     std::string text = describe_command(options, *command, values) + '\n';
     for (const text_template& part : options.parsed_command.parts)
         for (const std::string_view each : find_named_variables(part.text, command->environment))
-            if (!options.stays_open) // a handler gets no variables of a task
+            if (!options.stays_open) // a long-lived child gets no per-task variables
                 text += std::format("# ${}: {}\n", each.substr(0, each.find('=')),
                                     quoted_start(each.substr(each.find('=') + 1)));
     return text;

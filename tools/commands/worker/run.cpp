@@ -56,7 +56,8 @@ std::string remedy_for_command(const worker_options& options) {
                        options.queues.front().name);
 }
 
-/// Prints an error if not. A mistyped command line must not create queues.
+/// Prints an error if the command cannot be executed. This is checked before the worker connects,
+/// so that a mistyped command line creates no queues.
 bool can_execute_command(const worker_options& options, reporter& log) {
     const std::string reason = check_executable(options.command, child_environment(environ, {}));
     if (!reason.empty()) {
@@ -66,10 +67,11 @@ bool can_execute_command(const worker_options& options, reporter& log) {
     return reason.empty();
 }
 
-/// A running command takes two output pipes, a pidfd and the pipe for the error of exec. A
-/// long-lived one and a batch also take one for stdin.
+/// Raises the limit on open files, and warns if the limit stays too low. A running command needs
+/// four descriptors: two output pipes, a pidfd, and the pipe that reports a failed exec. A
+/// long-lived child or a batch needs a fifth for its stdin.
 void provide_open_files(const worker_options& options, reporter& log) {
-    constexpr std::uint64_t own_count = 32;    // with those of a command that is just starting
+    constexpr std::uint64_t own_count = 32;    // the worker's own, and a starting command's
     constexpr std::uint64_t spare_count = 256; // for health checks, and background processes' pipes
     const std::uint64_t needed =
         own_count + options.jobs * (options.stays_open || options.batch_size ? 5 : 4);
@@ -82,8 +84,9 @@ void provide_open_files(const worker_options& options, reporter& log) {
     }
 }
 
-/// `worker QUEUE COMMAND <FILE` looks as if COMMAND read FILE. A file that has been read in part
-/// belongs to the caller, such as a `while read` loop.
+/// Refuses `worker QUEUE COMMAND <FILE`, which looks as if COMMAND read FILE, although no command
+/// gets the worker's stdin. A file that is already partly read is tolerated, because it belongs to
+/// the caller, such as a `while read` loop.
 void refuse_file_on_stdin(const shared_options& options) {
     struct stat input{};
     const bool is_for_option = std::ranges::contains(

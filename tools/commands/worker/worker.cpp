@@ -80,7 +80,8 @@ worker::worker(asio::io_context& io, const worker_options& options, const connec
         limits_.emplace_back(parts_, each, [this](const advice& why) { fail(why); });
     over_.on_channel_shortage(std::bind_front(&worker::on_channel_shortage, this));
     out_.on_failure([this](std::error_code why) { on_output_failure(why); });
-    // The journal reads a priority only at the start of a line.
+    // If stdout and stderr go to the same terminal or journal, keep their lines apart. The journal
+    // reads a message's priority only at the start of a line.
     if ((say_.line().enabled() && ::isatty(STDOUT_FILENO) == 1) || is_journal(STDOUT_FILENO))
         say_.line().share_terminal_with(out_);
 }
@@ -141,7 +142,9 @@ asio::awaitable<void> worker::work() {
         if (!lifecycle_.is_stopped())
             throw;
     }
-    if (lifecycle_.is_stopped()) { // the coroutine can await nothing more, and no task has begun
+    if (lifecycle_.is_stopped()) {
+        // The stop has cancelled this coroutine, so it cannot await anything more. No task has
+        // started, so there is nothing to wait for.
         lifecycle_.on_closing();
         co_return;
     }
@@ -168,7 +171,7 @@ asio::awaitable<void> worker::open() {
         on_connection_ended(why);
     });
     for (std::size_t each = 0; each < queues_.size() && !lifecycle_.has_error(); ++each) {
-        context_ = queues_[each].context; // for the advice, if this throws
+        context_ = queues_[each].context; // an error from open() then names this queue
         co_await supervisor_.open(each);
     }
     if (lifecycle_.has_error())
@@ -183,7 +186,8 @@ asio::awaitable<void> worker::open() {
             co_await each.prepare();
     if (lifecycle_.has_error())
         co_return;
-    // The services open their channels now, when reaching a limit costs no task its connection.
+    // The services open their channels before the first task. Exceeding a channel limit makes the
+    // broker close the connection, which interrupts no task at this point.
     if (!options_.skips_roll_call && !options_.shared.must_exist) {
         const std::string id = ids_.next();
         co_await roll_calls_.join(services_, pauses_, monitor_, id);
@@ -195,12 +199,17 @@ asio::awaitable<void> worker::open() {
         co_await each.check_permission();
     if (lifecycle_.has_error())
         co_return;
-    // Without a roll call, this channel shows whether the consumers leave one for copies.
+    // Without roll calls, no service keeps a channel open. The counter's channel then tests whether
+    // the consumers leave a channel free for publishing copies.
     if (monitor_.shows_counts() || (roll_calls_.size() == 0 && scheduler_.channel_count() > 1))
         co_await counter_.prepare();
-    if (over_.is_short_of_channels()) // then the services have used it
+    // If channels are short, the services have fallen back on the control channel. Close that
+    // channel again before the consumers open theirs.
+    if (over_.is_short_of_channels())
         co_await over_.control().disconnect();
-    if (queues_.size() == 1) { // of several, none may hold up the start
+    // With several queues, the consumers open later, so that one unavailable queue does not hold up
+    // the others.
+    if (queues_.size() == 1) {
         std::function<asio::awaitable<void>()> step = [this] { return driver_.open_consumers(); };
         co_await watch_.repeat_until_done(std::move(step), queues_.front().name);
     }
@@ -214,7 +223,7 @@ asio::awaitable<void> worker::open_next_queue() {
     const advice_context usual =
         std::exchange(context_, make_advice_context(say_.tool(), over_.control().broker(), name));
     const bool exists = co_await queues_.front().results.ensure_next_queue();
-    context_ = usual; // unless that has thrown
+    context_ = usual; // skipped after an exception, so that the advice names the --then queue
     if (!exists)
         fail({std::format("queue '{}' of --then does not exist", name),
               "remove --must-exist to have it created", exit_code::configuration});
@@ -240,8 +249,8 @@ void worker::start_work() {
     watch_lifecycle();
 }
 
-/// Waits until no task is left, and the broker has all acknowledgements. The second round is for a
-/// task that the first has fetched.
+/// Waits until no task is left, and the broker has received all acknowledgements. Collecting the
+/// receipts can itself fetch another task, so a second round settles that task.
 asio::awaitable<void> worker::await_settled() {
     bool is_sure = true;
     for (int round = 0; round < 2 && is_sure; ++round) {
@@ -267,7 +276,7 @@ asio::awaitable<void> worker::await_reader() {
         co_await changed_.wait();
 }
 
-/// In order: the acknowledgements reach the broker, and the leases are deleted.
+/// Shuts down cleanly, so that the acknowledgements reach the broker and the leases are deleted.
 asio::awaitable<void> worker::close() {
     lifecycle_.on_closing();
     out_.close();
@@ -276,12 +285,13 @@ asio::awaitable<void> worker::close() {
         if (!lifecycle_.is_hurried())
             co_await each.await_last_start();
     services_.stop();
+    // Close a silent connection now, so that the requests below do not wait long for an answer.
     if (lifecycle_.is_broker_silent())
-        over_.main().close(asio::detached); // soon ends what waits for an answer
+        over_.main().close(asio::detached);
     co_await driver_.close();
     for (work_queue& each : queues_)
         if (watch_.is_connected() && !lifecycle_.is_hurried())
-            co_await each.retries.check(); // for the last time
+            co_await each.retries.check(); // a last check for lost retries
     co_await driver_.end_leases();
     co_await over_.control().disconnect();
     co_await over_.disconnect(purpose::main);

@@ -47,7 +47,8 @@ void worker::on_event(const scheduling::task_event& what) {
         asio::co_spawn(strand_, supervisor_.complete_traits(queue), escalate);
     if (what.kind == scheduling::event_kind::kept)
         queues_[queue].has_failed_queue = true;
-    // Other tasks may count as running only because their failed exec has not been reported yet.
+    // Unlike fail(), report_fatal() does not list the running tasks. That list would mislead here:
+    // other tasks may count as running only because their failed exec has not been reported yet.
     if (what.kind == scheduling::event_kind::command_unusable)
         report_fatal({std::format("'{}': {}", options_.command.front(), what.error),
                       "check the command; its tasks stay in the queue", exit_code::configuration});
@@ -78,7 +79,8 @@ void worker::on_consumer_failed(std::size_t queue, const error& why) {
     if (lifecycle_.is(phase::closing) || is_lost_)
         return;
     if (why.code() == errc::consumer_cancelled) {
-        // RabbitMQ 4.3 can still report a quorum queue after its deletion has cancelled a consumer.
+        // The worker cannot rule out a deletion: RabbitMQ 4.3 can still report that a quorum queue
+        // exists after the queue's deletion has cancelled the consumer.
         fail({std::format("the broker has cancelled the consumer of queue '{}'",
                           queues_[queue].name),
               "the queue may have been deleted; if not, use --on-cancel retry to keep consuming",
@@ -114,9 +116,12 @@ void worker::on_connection_event(const any_client_event& event) {
     }
 }
 
-/// Other processes may hold a part of the limit, so it shows only what can never work.
+/// Gives up optional channels after the broker has refused a channel. The worker stops only if the
+/// limit itself is too low for the channels that it needs. A higher limit does not guarantee enough
+/// channels, because other processes may use a part of the limit, but such a shortage can pass.
 void worker::on_channel_shortage(const error& refusal) {
-    const std::uint64_t needed = scheduler_.channel_count() + limits_.size() + 1; // for copies
+    // One channel in addition to those of the queues and shared limits is needed to publish copies.
+    const std::uint64_t needed = scheduler_.channel_count() + limits_.size() + 1;
     const std::uint64_t limit = is_channel_limit(refusal)
                                     ? parse_refusal(*refusal.reason()).limit.value_or(needed)
                                     : needed;
@@ -131,12 +136,15 @@ void worker::on_channel_shortage(const error& refusal) {
     if (limit >= needed)
         what.problem += " beside those of other connections";
     const bool is_shared = limit > needed + roll_calls_.size();
-    // If consumers took the last channel, no worker could publish a retry.
+    // If the consumers took the last channel, no worker could publish a retry. So this worker gives
+    // up one consumer if it can.
     const bool may_take_last = limit + 1 == needed || (is_shared && !watch_.is_connected());
     if (may_take_last && scheduler_.spare_one_consumer(!is_shared)) {
         what.problem += ", so two of its slots share one";
         driver_.call(&scheduling::scheduler::on_deadline);
-    } else if (limit + (options_.fetches_on_demand() ? 0 : 1) < needed) { // see lend_channel
+    } else if (limit + (options_.fetches_on_demand() ? 0 : 1) < needed) {
+        // A worker with standing consumers can manage with one channel too few, because it can
+        // borrow a consumer's channel; see driver::lend_channel. Here even that is not enough.
         // Stop instead of draining: no channel is left to publish retries, so a drain would hang.
         if (lifecycle_.is(phase::working))
             lifecycle_.stop(clock::now());
@@ -145,7 +153,8 @@ void worker::on_channel_shortage(const error& refusal) {
         if (watch_.is_connected())
             return fail(fatal);
         report_fatal(fatal);
-        return over_.main().close(asio::detached); // each reconnect would end the same way
+        // Close the client, because each reconnect would run into the same limit.
+        return over_.main().close(asio::detached);
     }
     if (limit < needed || !watch_.is_connected())
         say_.warning_once("channels", what.problem + "; " + what.remedy);
@@ -166,7 +175,9 @@ void worker::on_connection_ended(const close_reason& why) {
     watch_lifecycle();
 }
 
-/// A closed stdout ends the worker, as it ends any filter, but in order.
+/// Stops the worker when stdout cannot be written. If the reader has gone, the worker exits with
+/// the status of SIGPIPE, as any filter does, but first terminates its runs and hands their tasks
+/// back.
 void worker::on_output_failure(std::error_code why) {
     watchdog_.on_abort();
     if (why != std::errc::broken_pipe)

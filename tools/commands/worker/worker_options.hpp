@@ -21,7 +21,8 @@
 
 namespace taskwire::tools::worker {
 
-inline constexpr std::size_t job_count_max = 1000; // one channel each; brokers allow 2047
+/// The upper limit for --jobs, for --shared-jobs, and for the weight of a queue.
+inline constexpr std::size_t job_count_max = 1000;
 
 /// QUEUE, or one --queue.
 struct queue_choice {
@@ -35,9 +36,9 @@ enum class chain_format { lines, null, whole, jsonl };
 
 /// How the worker executes a task.
 enum class runner_kind {
-    print,     // writes its body to stdout
-    process,   // starts the command for it
-    stay_open, // sends it to a long-lived command
+    print,     // writes the body to stdout
+    process,   // starts the command once for each task or batch
+    stay_open, // sends the task to a long-lived child
 };
 
 /// The value of --output.
@@ -56,27 +57,30 @@ inline constexpr std::chrono::milliseconds start_timeout_default = std::chrono::
 struct worker_options {
     shared_options shared;
     std::vector<queue_choice> queues;
-    std::vector<std::string> command; // empty with --to-stdout; with --shell, that of the shell
+    /// The program and its arguments. With --shell, the program is the shell. Empty with
+    /// --to-stdout.
+    std::vector<std::string> command;
     command_template parsed_command;
-    arithmetic_use arithmetic = arithmetic_use::none; // of its shell lines
+    arithmetic_use arithmetic = arithmetic_use::none; // in the command's shell lines
     std::optional<field_use> fields;                  // with --fields
     bool is_dry_run = false;
-    std::optional<std::string> passed_url; // of the broker, for the command
+    std::optional<std::string> passed_url; // with --pass-url: the broker's URL
 
     std::size_t jobs = 1;
     std::chrono::milliseconds timeout{0}; // of one task; 0 = none
     std::chrono::milliseconds kill_after{10'000};
-    std::chrono::milliseconds ack_deadline{std::chrono::minutes{30}}; // of the broker
+    std::chrono::milliseconds ack_deadline{std::chrono::minutes{30}}; // consumer_timeout
     std::chrono::milliseconds lease_time{std::chrono::minutes{10}};
     scheduling::exit_statuses stop_codes;
     scheduling::retry_policy retries;
     std::uint64_t failure_count_max = 20;                // --breaker; 0: none
     bool is_breaker_explicit = false;                    // --breaker was given
     bool kills_on_lost = false;                          // --on-lost kill
-    on_cancel when_cancelled = on_cancel::consume_again; // by the broker
+    on_cancel when_cancelled = on_cancel::consume_again; // --on-cancel
 
     bool null_terminated = false;
-    /// Of bodies to stdout, or of tasks with --stay-open. Otherwise a slot takes one at a time.
+    /// --prefetch. It applies only with --to-stdout or --stay-open. Otherwise each slot takes one
+    /// task or batch at a time.
     std::uint16_t prefetch_count = 100;
 
     bool stays_open = false;
@@ -98,9 +102,9 @@ struct worker_options {
     std::optional<std::uint64_t> task_count_max;
     std::optional<std::chrono::milliseconds> time_max;
     std::optional<std::chrono::milliseconds> drain_timeout;
-    bool final_newline = false;    // the command gets one where the body has none
+    bool final_newline = false;    // --final-newline
     bool keeps_exact_body = false; // --no-final-newline
-    bool reads_lines = false;      // the command takes any body on stdin for lines
+    bool reads_lines = false;      // the command's shell line reads stdin with `read`
     stdin_source input = stdin_source::body;
 
     bool is_strict = false;

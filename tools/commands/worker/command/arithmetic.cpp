@@ -18,7 +18,7 @@ std::string_view after_subscript_start(std::string_view text) {
     return {};
 }
 
-/// `${name:1}`, but not `${name:-default}`.
+/// True if the script has a substring expansion such as `${name:1}`; `${name:-default}` is none.
 bool has_substring(std::string_view script) {
     for (std::size_t start = script.find("${"); start != std::string_view::npos;
          start = script.find("${", start + 1)) {

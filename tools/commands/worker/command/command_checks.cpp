@@ -17,8 +17,10 @@ std::vector<std::string> texts_of(std::span<const text_template> words) {
     return words | std::views::transform(&text_template::text) | std::ranges::to<std::vector>();
 }
 
-/// A placeholder that is a whole word is not mixed with code: `sh -c {}` asks to run the task. But
-/// ssh and parallel join such a word with the others.
+/// Returns the first placeholder that inserts a task's text into `word`, or null. A placeholder
+/// that is the whole word is normally ignored, because `sh -c {}` deliberately runs the task as
+/// code. Pass `counts_whole_word` for ssh and parallel, which join all their words into one line of
+/// code.
 const placeholder* find_task_text(const text_template& word, bool counts_whole_word = false) {
     const auto found = std::ranges::find_if(word.placeholders, &placeholder::is_task_text);
     return found != word.placeholders.end() && (counts_whole_word || found->name != word.text)
@@ -50,7 +52,7 @@ void refuse_text_in_code(const inline_code& code, const text_template& word,
                                    remedy, key->name, code.program));
 }
 
-/// In `sh -c 'job "$1"' {}`, the body becomes `$0`.
+/// Refuses `sh -c 'job "$1"' {}`, where the body would become `$0` instead of `$1`.
 void refuse_body_as_shell_name(const inline_code& line, std::span<const text_template> words) {
     const std::string& text = words[line.position].text;
     if (line.position + 1 == words.size() || text.contains("$0") || text.contains("${0"))
@@ -62,8 +64,8 @@ void refuse_body_as_shell_name(const inline_code& line, std::span<const text_tem
                                           line.program, each.name));
 }
 
-/// Programs such as flock, su and psql take code after -c. Others, such as gzip, take a file there,
-/// whose name rarely has white space.
+/// Programs such as flock, su and psql take code after -c. Others, such as gzip, take a file name
+/// there. A file name rarely has white space, so only an argument with white space counts as code.
 void refuse_text_after_c(const text_template& word) {
     const placeholder* const key = find_task_text(word);
     const std::string rest = replace_placeholders(word, [](const placeholder&) { return ""; });
@@ -144,8 +146,9 @@ void refuse_injection(std::span<const text_template> words, const text_template&
     refuse_text_in_parallel(words);
 }
 
-/// A wrapper's `--` ends only the wrapper's options, so its first one counts only directly before
-/// the word. The words after `sh -c LINE` are left to LINE.
+/// A word after `--` cannot be taken for an option. But the first `--` of a wrapper such as sudo
+/// ends only the wrapper's own options, so that `--` protects only the word directly after it. The
+/// words after `sh -c LINE` are skipped, because LINE decides how they are used.
 std::vector<text_template> find_operands(std::span<const text_template> words) {
     const std::vector<std::string> texts = texts_of(words);
     const std::vector<std::size_t> lines = find_shell_lines(texts);

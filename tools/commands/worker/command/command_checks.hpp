@@ -7,22 +7,23 @@
 #include <string_view>
 #include <vector>
 
-/// The rules for the words of one command, be it COMMAND or a part of a shell line.
-/// *Errors*: the functions that refuse throw usage_error.
+/// Checks on the words of one command, which is either COMMAND or one command of a shell line.
+/// *Errors*: the `refuse_` functions throw usage_error.
 namespace taskwire::tools::worker {
 
 /// True for a program, such as `env` or `sudo`, that runs the command after its options.
 bool names_wrapper(std::string_view word);
 bool names_parallel(std::string_view word);
 
-/// `reason` starts with the remedy. What to do if the placeholder is meant as text is appended.
+/// Throws with `reason`, which starts with the remedy. The message then adds what to do if the
+/// placeholder is meant as plain text.
 [[noreturn]] void refuse_placeholder(const placeholder& key, std::string_view reason);
 
 /// Refuses the placeholders and variables that would get no value.
 void refuse_unreplaced(const text_template& part, const placeholder_options& options);
 
-/// Refuses task text in the code that a program runs. `input` is the command's stdin, as far as
-/// the line gives it.
+/// Refuses a placeholder that would insert a task's text into code that a program runs. `input` is
+/// the here-document or here-string that a shell line gives to the command, if any.
 void refuse_injection(std::span<const text_template> words, const text_template& input,
                       const placeholder_options& options);
 

@@ -14,7 +14,8 @@ namespace taskwire::tools::worker {
 
 namespace {
 
-/// The body would take the place of each file that `find` has found, or `parallel` has read.
+/// Refuses braces that may be meant for `find -exec` or GNU parallel. The worker would replace them
+/// with the body before that program could insert its own file names.
 void refuse_foreign_braces(std::span<const text_template> words) {
     bool follows_exec = false;
     bool follows_parallel = false;
@@ -30,7 +31,8 @@ void refuse_foreign_braces(std::span<const text_template> words) {
     }
 }
 
-/// `word` is part of `line`, which has decided what is a placeholder.
+/// Finds the placeholders in one word of the shell line `line`. Only names that are placeholders in
+/// the whole line count, because the line's quoting and context decide what is a placeholder.
 text_template parse_word(const std::string& word, const text_template& line,
                          const placeholder_options& options) {
     text_template result = find_placeholders(word, {options.body_name});
@@ -40,7 +42,8 @@ text_template parse_word(const std::string& word, const text_template& line,
     return result;
 }
 
-/// The shell itself would run these placeholders.
+/// Refuses placeholders whose values the shell itself would run: those in the name of a command,
+/// and those in the arguments of eval or trap.
 void refuse_evaluation(std::span<const text_template> words) {
     const std::string& program = words.front().text;
     for (const placeholder& each : words.front().placeholders)
@@ -59,7 +62,8 @@ void refuse_evaluation(std::span<const text_template> words) {
                             word.placeholders.front().name, program));
 }
 
-/// These take no options, and no `--` either.
+/// True for the shell's conditions. They take no options and no `--`, so their operands may start
+/// with a dash.
 bool is_condition(std::string_view program) {
     return program == "[" || program == "[[" || program == "test" || program == "case";
 }
@@ -130,9 +134,10 @@ std::string variable_of(const placeholder& key, const text_template& line) {
     return std::format("TASK_PLACEHOLDER_{}", first - line.placeholders.begin() + 1);
 }
 
-/// `${V+"$V"}` is one word, both bare and inside double quotes. Several lines run as one group,
-/// because an error in an expansion ends only the current command, even with errexit. A single line
-/// stays as it is, so that bash can replace itself with the line's command.
+/// A placeholder becomes `${V+"$V"}`, which expands to one word both with and without surrounding
+/// double quotes. A script of several lines is wrapped in `{ }`, because an error in an expansion
+/// ends only the current top-level command, even with errexit. A single line is not wrapped, so
+/// that bash can exec the line's command instead of forking.
 std::string shell_script(const text_template& line) {
     const std::string script = replace_placeholders(line, [&line](const placeholder& each) {
         return std::format(R"(${{{0}+"${0}"}})", variable_of(each, line));

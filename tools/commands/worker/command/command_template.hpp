@@ -10,7 +10,7 @@ namespace taskwire::tools::worker {
 /// The options that decide what the braces of a command line mean.
 struct placeholder_options {
     std::string body_name = "{}";
-    /// An explicit -I says that other text which resembles a placeholder is meant as text.
+    /// True if the user has given -I. Other text that resembles a placeholder is then plain text.
     bool is_body_name_given = false;
     bool reads_fields = false;
 };
@@ -30,8 +30,10 @@ struct command_template {
     bool passes_body() const;
 };
 
-/// The first word has no placeholders: a task must not choose what is executed.
-/// *Errors*: throws usage_error if a placeholder would let a task inject code, or be left out.
+/// Parses COMMAND. The first word is not searched for placeholders, because a task must not choose
+/// which program is executed.
+/// *Errors*: throws usage_error if a placeholder would let a task inject code, or would not be
+/// replaced.
 command_template parse_command(const std::vector<std::string>& words,
                                const placeholder_options& options);
 

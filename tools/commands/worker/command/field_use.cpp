@@ -37,7 +37,8 @@ field_use find_field_use(const command_template& command, const placeholder_opti
     }
     const bool names_field = !use.paths.empty() || text.contains(field_prefix);
     use.needs_every_variable = !names_field && !reads_stdin;
-    // A shell line that has fields as placeholders means its {id} and {file}, but no other names.
+    // If a shell line uses field placeholders, its author knows about the dot, so {id} and {file}
+    // are meant as the built-in placeholders. Any other name in braces may still lack its dot.
     const bool has_other_names = command.is_shell_line && !use.paths.empty();
     if (has_other_names)
         text = replace_placeholders(command.parts.front(), [](const placeholder&) { return ""; });

@@ -12,10 +12,10 @@ namespace {
 enum class code_place { operand_after_c, option_value, first_operand, later_operands };
 
 struct interpreter {
-    std::string_view names; // each between blanks
+    std::string_view names; // each name has a blank before and after it
     code_place place;
     std::string_view value_options;     // the letters of the options that take a value
-    std::string_view code_options = {}; // those whose value is code
+    std::string_view code_options = {}; // the letters of the options whose value is code
 };
 
 constexpr std::array interpreters{
@@ -28,7 +28,7 @@ constexpr std::array interpreters{
     interpreter{" awk gawk mawk ", code_place::first_operand, "efFivW", "e"},
     interpreter{" ssh ", code_place::later_operands, "BbcDEeFIiJLlmOoPpQRSWw"}};
 
-/// Long options that take a value, with the letter of the same meaning.
+/// Long options that take a value, each with the letter of a short option that is treated alike.
 constexpr std::array<std::pair<std::string_view, char>, 9> long_options{{{"--assign", 'v'},
                                                                          {"--eval", 'e'},
                                                                          {"--field-separator", 'F'},
@@ -46,7 +46,7 @@ std::string program_name(std::string_view word) {
     return std::string(name.substr(0, name.find_last_not_of('-') + 1));
 }
 
-/// The option in a word that takes a value, as the `e` of `-lane` does.
+/// The option within a word that takes a value, such as the `e` in perl's `-lane`.
 struct value_option {
     char letter = '\0'; // NUL if there is none, or if it is an unknown long option
     bool takes_next_word = false;
@@ -59,14 +59,17 @@ value_option parse_option(std::string_view word, std::string_view next_word,
                                                     &std::pair<std::string_view, char>::first);
         if (known != long_options.end())
             return {known->second, !word.contains('=')};
-        // If the next word were taken for the script, the options after it would be missed.
+        // Assume that an unknown long option takes the next word as its value. If that word were
+        // taken for the script's name instead, the options after it would be missed.
         return {.takes_next_word = program.place == code_place::option_value && word != "--" &&
                                    !word.contains('=') && !next_word.starts_with('-')};
     }
     const std::size_t letter = word.find_first_of(program.value_options);
     if (letter == std::string_view::npos)
         return {};
-    const bool has_value = // a shell's values are never attached, and node's `-pe` has none
+    // A shell never takes an option's value from the same word. In node's `-pe`, the `e` is another
+    // option, and not the value of `-p`.
+    const bool has_value =
         program.place != code_place::operand_after_c &&
         word.find_first_not_of(program.code_options, letter + 1) != std::string_view::npos;
     return {word[letter], !has_value};

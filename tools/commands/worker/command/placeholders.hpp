@@ -13,20 +13,20 @@ namespace taskwire::tools::worker {
 
 enum class placeholder_kind {
     body,
-    path_part, // of the body, as in GNU parallel
+    path_part, // a part of the body as a path, such as GNU parallel's {.} and {/}
     field,
     file,
     id,
     attempt,
     slot,
-    unsupported, // GNU parallel has it
+    unsupported, // GNU parallel's {#} and {%}, which are recognized only to be refused
 };
 
 struct placeholder {
     std::string name; // as it is written, such as "{.size}"
     placeholder_kind kind = placeholder_kind::body;
     std::size_t position = 0;
-    bool is_quoted = false; // by the double quotes of a shell line
+    bool is_quoted = false; // true inside the double quotes of a shell line
 
     /// True if the task's sender can put any text there.
     bool is_task_text() const { return is_body_text() || kind == placeholder_kind::field; }
@@ -46,12 +46,13 @@ struct text_template {
 
 /// Which placeholders a text can have.
 struct placeholder_syntax {
-    std::string body_name = "{}"; // if it is "", there are none at all
+    std::string body_name = "{}"; // "" turns all placeholders off
     bool has_fields = true;
     bool has_path_parts = true;
 };
 
-/// `${id}` is a shell's variable, and `{{.}}` and `{{.Name}}` belong to a Go template.
+/// Skips braces that belong to another syntax: `${id}` is a shell variable, and `{{.}}` and
+/// `{{.Name}}` belong to a Go template.
 text_template find_placeholders(std::string text, const placeholder_syntax& syntax);
 
 /// What the placeholders stand for in one run.

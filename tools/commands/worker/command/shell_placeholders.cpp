@@ -18,8 +18,9 @@ bool is_contested(const placeholder& key) {
     return key.name == "{}" || key.is_from_parallel();
 }
 
-/// True if `command`, which ends in `key`, runs a program that replaces it. A word in quotes can be
-/// a command line of its own, as for ssh.
+/// True if `key` is an argument of find -exec, xargs or GNU parallel, which replace such braces
+/// themselves. `command` is the text from the start of the command up to and including `key`.
+/// Quotes are ignored, because a quoted word can be a command line of its own, as for ssh.
 bool replaces_braces(std::string command, const placeholder& key) {
     std::erase_if(command, [](char each) { return std::string_view{"\"'\\"}.contains(each); });
     std::istringstream words(command);
@@ -29,7 +30,7 @@ bool replaces_braces(std::string command, const placeholder& key) {
         const std::string name = word.substr(word.find_last_of("/(|;") + 1);
         is_wrapped = is_wrapped || (previous.empty() && names_wrapper(word));
         if (name == "parallel" && (previous.empty() || previous.ends_with('|') || is_wrapped))
-            return !command.contains(" :::"); // its input follows
+            return !command.contains(" :::"); // after :::, the braces are input to parallel
         const bool names_braces = word == "-i" || word == "--replace" || word == "-i{}" ||
                                   word == "--replace={}" || (previous + word).ends_with("I{}");
         if (key.name == "{}" &&
@@ -40,15 +41,17 @@ bool replaces_braces(std::string command, const placeholder& key) {
     return false;
 }
 
-/// True if the text may start such a program, however loosely it is spelled.
+/// A looser test than replaces_braces(): true if the text mentions find -exec, xargs -I or GNU
+/// parallel anywhere.
 bool may_replace_braces(std::string_view text) {
     const std::string_view xargs = text.substr(std::min(text.find("xargs "), text.size()));
     return text.contains(" -exec") || text.contains(" --exec") || text.contains("parallel ") ||
            xargs.contains(" -I") || xargs.contains(" -i") || xargs.contains(" --replace");
 }
 
-/// The braces of find, xargs and GNU parallel are text. Braces for the body cannot be told from
-/// them, so a line must not have both.
+/// Removes the placeholders that are really braces for find, xargs or GNU parallel, so that those
+/// stay as text. Throws if the line also has braces that seem to mean the body, because the two
+/// kinds cannot be distinguished reliably.
 void remove_foreign_braces(text_template& line, const shell_syntax& syntax,
                            const placeholder_options& options) {
     const std::string text = without_jq_programs(line.text);
@@ -91,8 +94,9 @@ bool is_text(const placeholder& key, std::string_view text_outside_jq, shell_quo
            rest.substr(key.name.size()).starts_with('}');
 }
 
-/// With -I, only a line that names the body has placeholders. The other ones are then text if they
-/// are quoted, and could mean either if they are not.
+/// With -I, a line has placeholders only if the body's placeholder is among them. In a line without
+/// it, other placeholders such as {id} are plain text if they are in single quotes or escaped.
+/// Otherwise they are ambiguous, and are refused.
 void require_body_name(text_template& line, const shell_syntax& syntax,
                        const placeholder_options& options) {
     if (std::ranges::contains(line.placeholders, placeholder_kind::body, &placeholder::kind))

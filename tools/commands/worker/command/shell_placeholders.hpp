@@ -8,18 +8,19 @@
 
 namespace taskwire::tools::worker {
 
-/// Tells the placeholders of a shell line from the braces of jq, find, xargs, GNU parallel and
-/// templates. `syntax` is that of the line.
-/// *Errors*: throws usage_error for braces that could mean either, or that the shell would not
-/// expand.
+/// Finds the placeholders of a shell line, and distinguishes them from the braces of jq, find,
+/// xargs, GNU parallel and templates. `syntax` is the parsed `line`.
+/// *Errors*: throws usage_error if braces could be either a placeholder or another program's, or if
+/// a placeholder is quoted so that the shell would not expand it.
 text_template find_shell_placeholders(const std::string& line, const shell_syntax& syntax,
                                       const placeholder_options& options);
 
-/// Replaces jq's quoted programs, apart from their strings, with blanks: `{}` and `{id}` are
-/// objects there.
+/// Returns `line` with each quoted jq program replaced by blanks, except for the program's string
+/// literals. In a jq program, `{}` and `{id}` are objects, not placeholders.
 std::string without_jq_programs(std::string line);
 
-/// Refuses a placeholder whose text also has it in double braces, as a template does.
+/// Refuses the placeholder if `text` also contains it in double braces, such as `{{.Name}}` beside
+/// `{.Name}`. Both could then belong to a template.
 void refuse_beside_template(const placeholder& key, std::string_view text);
 
 } // namespace taskwire::tools::worker

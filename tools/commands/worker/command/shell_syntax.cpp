@@ -26,7 +26,7 @@ bool is_assignment(std::string_view word) {
     return sign != std::string_view::npos && word.find_first_of("\"'\\$`{/") > sign;
 }
 
-/// 0 if `text` does not start with one.
+/// The length of the field placeholder that `text` starts with; 0 if there is none.
 std::size_t field_placeholder_size(std::string_view text) {
     const std::size_t end = text.starts_with("{.") ? text.find_first_of("{}", 1) : text.size();
     return end < text.size() && text[end] == '}' ? end + 1 : 0;
@@ -61,7 +61,7 @@ class shell_parser {
         position_ += is_next ? text.size() : 0;
         return is_next;
     }
-    /// Passes `count` characters, and returns them.
+    /// Consumes `count` characters, records their quoting, and returns them.
     std::string_view take(shell_quoting quoting, std::size_t count = 1) {
         const std::string_view taken = rest().substr(0, count);
         for (const std::size_t end = position_ + taken.size(); position_ < end; ++position_)
@@ -112,7 +112,7 @@ class shell_parser {
         const std::string_view separator = take(shell_quoting::none, is_long ? 2 : 1);
         if (separator == "(")
             ++subshell_depth;
-        else if (separator == ")" && subshell_depth > 0) // or it ends a pattern of `case`
+        else if (separator == ")" && subshell_depth > 0) // at depth 0, `)` ends a `case` pattern
             --subshell_depth;
         else if (separator == "\n")
             for (const here_document& each : std::exchange(here_documents_, {}))
@@ -121,7 +121,8 @@ class shell_parser {
         const bool is_pipe = separator == "|" || separator == "|&";
         const simple_command& previous = syntax_.commands[command];
         if (previous.words.empty() && !previous.redirects_stdin)
-            return command; // as in `job | (while read`
+            // Reuse the empty command, so that it keeps its pipe source, as in `job | (while read`.
+            return command;
         return start_command(is_pipe ? std::optional(command) : std::nullopt);
     }
 
@@ -237,7 +238,8 @@ class shell_parser {
         return std::string("$").append(take(shell_quoting::literal, has_name ? 1 : 0));
     }
 
-    /// Arithmetic or an array, in which operators are text.
+    /// Reads the parentheses of an arithmetic expression or an array. Inside them, characters such
+    /// as `<` and `|` are not shell operators.
     std::string read_parentheses() {
         return read_nested(
             [this] {
@@ -251,7 +253,8 @@ class shell_parser {
             position_);
     }
 
-    /// Returns what `read` has passed, from `start` on and as it is written.
+    /// Calls `read` one nesting level deeper. Returns the line's original text from `start` to the
+    /// position where `read` has stopped.
     std::string read_nested(const std::function<void()>& read, std::size_t start) {
         if (++nesting_depth_ > nesting_depth_max)
             position_ = line_.size();
@@ -270,7 +273,8 @@ class shell_parser {
 };
 // NOLINTEND(misc-no-recursion)
 
-/// The options of `read` that make it take something other than a line of stdin.
+/// True for a `read` command that reads one line of stdin. With -d, -n, -N or -u, or with a
+/// redirection, `read` takes something else.
 bool is_line_read(const simple_command& command) {
     const auto changes_input = [](const std::string& word) {
         return word.starts_with('-') && word.find_first_of("dnNu") != std::string::npos;
@@ -279,7 +283,7 @@ bool is_line_read(const simple_command& command) {
            std::ranges::none_of(command.words, changes_input);
 }
 
-/// `commands` follow the condition of a loop.
+/// True if the `done` of a loop redirects stdin. `commands` are those after the loop's condition.
 bool is_loop_redirected(std::span<const simple_command> commands) {
     std::ptrdiff_t depth = 0;
     for (const simple_command& each : commands) {

@@ -19,14 +19,16 @@ enum class shell_quoting {
 
 struct shell_character {
     shell_quoting quoting = shell_quoting::literal;
-    /// The position of its command's first word; none if it is part of a redirection.
+    /// The position at which this character's command starts; empty if the character is part of a
+    /// redirection.
     std::optional<std::size_t> command_start = {};
 };
 
 struct simple_command {
-    /// The reserved words before it, such as `while`.
+    /// The reserved words before the command, such as `while`.
     std::vector<std::string> keywords = {};
-    /// Without quotes, assignments and redirections. Expansions stay as they are written.
+    /// The command's name and arguments, with quotes removed. Assignments and redirections are left
+    /// out. Expansions stay as they are written.
     std::vector<std::string> words = {};
     std::string input = {}; // of a here-document or a here-string
     bool redirects_stdin = false;
@@ -35,15 +37,16 @@ struct simple_command {
 
 struct shell_syntax {
     std::vector<shell_character> characters;
-    /// In the order in which they start, with those of substitutions.
+    /// All commands in the order in which they start in the line, including those in substitutions.
     std::vector<simple_command> commands;
 };
 
 /// A field's placeholder is one token, even if its name has blanks or quotes.
 shell_syntax parse_shell_syntax(std::string_view line);
 
-/// True if the line reads its own stdin by lines: it starts with `read`, or has a `while read` loop
-/// that gets its input neither from a file nor from another program than `cat`.
+/// True if the shell line reads its own stdin line by line. That is the case if it starts with
+/// `read`, or if it has a `while read` loop whose input is not redirected, and is not piped from a
+/// program other than `cat`.
 bool reads_stdin_lines(const shell_syntax& line);
 
 } // namespace taskwire::tools::worker

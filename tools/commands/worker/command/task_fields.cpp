@@ -80,7 +80,9 @@ std::string check_value(std::string_view name, std::string_view text) {
                                             name.substr(0, shown_field_name_size), problem);
 }
 
-/// Returns why the command would miss a field that it does not name, or "" if there is none.
+/// Checks the fields that the command line does not name. Returns an error if a placeholder lacks
+/// its dot, or if the command may need a field that does not fit into a variable. Otherwise returns
+/// "".
 std::string check_unnamed_fields(const json_object& object, const field_use& use) {
     for (const json_member& each : object.members) {
         if (std::ranges::contains(use.undotted_names, each.name))

@@ -4,7 +4,7 @@
 
 namespace taskwire::tools::worker {
 
-/// Not toupper: the locale must not decide what a variable is called.
+/// Avoids toupper(), because a variable's name must not depend on the locale.
 std::string variable_name(std::string_view prefix, std::string_view text) {
     std::string name(prefix);
     for (const char c : text) {

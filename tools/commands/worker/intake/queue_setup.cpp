@@ -18,7 +18,8 @@ bool requires_failed_queue(const worker_options& options) {
     return options.shared.must_exist && options.runs_commands();
 }
 
-/// The tools create a failed queue before the work queue that names it.
+/// True if the queue with these arguments dead-letters to `failed_queue`. That failed queue can be
+/// presumed to exist, because taskwire creates it before the work queue.
 bool dead_letters_to(const table& arguments, const std::string& failed_queue) {
     const auto target = arguments.find("x-dead-letter-routing-key");
     return target && target->as_string() == failed_queue;
@@ -43,7 +44,8 @@ asio::awaitable<bool> may_drop_requeued_task(connections& pool, const work_queue
         found = co_await inspect(pool, queue, options, true);
     if (found.traits.is_complete && found.obstacle.empty())
         co_return found.traits.is_quorum && !found.arguments.find("x-dead-letter-exchange");
-    // RabbitMQ 3 names no type in its answer, but has no delivery limit by default either.
+    // RabbitMQ 3 does not name the queue's type in its answer to read_queue_kind(). The type does
+    // not matter there, because that version has no delivery limit by default.
     if (!facts.can_disable_delivery_limit)
         co_return false;
     if (kind == queue_kind::unknown)
@@ -51,7 +53,8 @@ asio::awaitable<bool> may_drop_requeued_task(connections& pool, const work_queue
     co_return kind == queue_kind::other;
 }
 
-/// A worker that may not publish requeues a failed task and exits, again after each restart.
+/// Returns advice if the user may not publish. Such a worker can only requeue a failed task and
+/// exit. That repeats after each restart, until the queue's delivery limit drops the task.
 asio::awaitable<std::optional<advice>> check_write_permission(connections& pool,
                                                               const work_queue& queue) {
     const std::string refusal = co_await pool.find_publish_refusal();
@@ -64,12 +67,13 @@ asio::awaitable<std::optional<advice>> check_write_permission(connections& pool,
     co_return flaw;
 }
 
-/// Of a queue that exists.
+/// Returns advice if the worker cannot safely use this existing queue.
 asio::awaitable<std::optional<advice>> find_flaw(connections& over, const work_queue& queue,
                                                  const worker_options& options,
                                                  const queue_inspection& found) {
     const client on = over.main();
-    // With several queues, no consumer shows at the start whether the user may read this one.
+    // A worker that fetches on demand may open no consumer at the start, so a missing read
+    // permission would not show. The permission is therefore checked here.
     const bool must_be_readable = options.fetches_on_demand();
     queue_kind kind = queue_kind::unknown;
     if ((found.may_be_stream || must_be_readable) && !over.may_overflow())
@@ -97,8 +101,9 @@ asio::awaitable<std::optional<advice>> find_flaw(connections& over, const work_q
         exit_code::configuration};
 }
 
-/// A worker on one of our retry or lease queues would put failed and delayed tasks into queues
-/// named after that one, where no command counts them.
+/// True if `queue` is one of taskwire's retry or lease queues, and a worker on it could hide tasks.
+/// Such a worker would put failed and delayed tasks into queues that are named after `queue`, where
+/// no command counts them.
 bool would_hide_tasks(const std::string& queue, const table& arguments,
                       const worker_options& options) {
     const std::string owner = owner_of(queue);
@@ -118,7 +123,8 @@ bool depends_on_traits(const worker_options& options) {
            (options.runner() == runner_kind::stay_open && options.prefetch_count > options.jobs);
 }
 
-/// These refusals can repeat the queue's name, so any name that is not ASCII is a risk.
+/// The inspection provokes refusals, whose text can contain the queue's name more than once. So any
+/// name that is not ASCII may make the broker close the connection; see refusal_may_overflow.
 asio::awaitable<queue_inspection> inspect(connections& over, const work_queue& queue,
                                           const worker_options& options, bool needs_all) {
     const request_risk risk = refusal_may_overflow(queue.name, over.control().broker())
@@ -127,7 +133,9 @@ asio::awaitable<queue_inspection> inspect(connections& over, const work_queue& q
     queue_inspection found = co_await inspect_queue(
         [&over, risk] { return over.open_side_channel(risk); },
         plan_work_queue(queue.name, options.shared.type, queue.failed), needs_all);
-    // The type stays unknown, and the precautions for a quorum queue do a classic one no harm.
+    // With --ordinary-queues, a queue that cannot be inspected is treated as a quorum queue. Its
+    // real type stays unknown, but the precautions for a quorum queue do no harm to a classic
+    // queue.
     if (options.assumes_ordinary_queues && !found.obstacle.empty() &&
         !found.traits.has_single_active_consumer)
         found.traits.is_complete = found.traits.is_quorum = true;

@@ -25,7 +25,8 @@ namespace {
                           config)));
 }
 
-/// The line of a long-lived child reports failures in its answers, and must survive them.
+/// With --stay-open, the line runs without errexit and pipefail, because a long-lived child reports
+/// a task's failure in its answer, and must keep running afterwards.
 void use_shell(worker_options& options) {
     options.command = choose_shell(shell_candidates(!options.stays_open));
     if (options.command.empty())
@@ -35,11 +36,12 @@ void use_shell(worker_options& options) {
     options.command.push_back(shell_script(options.parsed_command.parts.front()));
 }
 
-/// Applies to the LINE of --shell, and to that of `sh -c LINE`.
+/// Finds out whether the command's shell lines use arithmetic, or read stdin line by line. This
+/// covers the LINE of --shell, and the LINE of `sh -c LINE`.
 void examine_shell_lines(worker_options& options) {
     const std::vector<std::size_t> positions = find_shell_lines(options.command);
     for (const std::size_t each : positions)
-        if (!options.stays_open) // a handler gets its tasks only on stdin
+        if (!options.stays_open) // a long-lived child gets task text only on stdin
             options.arithmetic =
                 std::max(options.arithmetic, find_arithmetic(options.command[each]));
     const command_template& command = options.parsed_command;
@@ -58,7 +60,8 @@ std::vector<std::string> words_from(const std::string& program, const std::strin
     return words;
 }
 
-/// curl takes a stdin that it cannot read for an empty one.
+/// True if the command tells curl to read stdin. This needs its own check, because curl treats an
+/// unreadable stdin as empty instead of failing.
 bool curl_reads_stdin(const std::string& text) {
     const std::vector<std::string> words = words_from("curl", text);
     const auto names_stdin = [](const std::string& option, const std::string& value) {
@@ -102,7 +105,8 @@ void choose_stdin(const raw_options& raw, worker_options& options) {
                               "argument; add --stdin before the command");
         options.input = stdin_source::unreadable;
     } else if (ffmpeg_reads_keys(text) &&
-               // A shell line that has no fields reads the body itself, as in `-i "$(cat)"`.
+               // A shell line without --fields is exempt, because it presumably reads the body
+               // itself before ffmpeg starts, as in `-i "$(cat)"`.
                (options.reads_fields || find_shell_lines(options.command).empty())) {
         throw usage_error("ffmpeg would read the body on stdin as keystrokes, and could stop early "
                           "with status 0; write ffmpeg -nostdin, or give the worker --no-stdin");

@@ -15,7 +15,8 @@ namespace taskwire::tools::worker {
 std::optional<std::string> parse_worker_options(const std::vector<std::string>& arguments,
                                                 worker_options& out);
 
-/// Parses exit statuses: `99` or `1,3,70-79`. Errors: returns what is wrong.
+/// Parses a list of exit statuses, such as `99` or `1,3,70-79`.
+/// *Errors*: returns an error message.
 std::expected<scheduling::exit_statuses, std::string> parse_exit_statuses(const std::string& text);
 
 /// The options with their defaults, for the manual.

@@ -18,7 +18,8 @@ namespace {
 
 constexpr std::string_view decimal_digits = "0123456789";
 
-/// Beyond this, a permit's period would be too short for a timer.
+/// The shortest interval between starts under --shared-rate. At a higher rate, a permit's period
+/// would be too short for a timer.
 constexpr std::chrono::milliseconds shared_interval_min{1};
 
 std::expected<std::chrono::nanoseconds, std::string> parse_rate(const std::string& text) {
@@ -66,7 +67,8 @@ std::string unescape_instance(std::string name) {
     return name;
 }
 
-/// A name may have colons, too.
+/// Parses NAME or NAME:WEIGHT. A name may contain colons, so only digits after the last colon count
+/// as a weight.
 queue_choice parse_queue(const std::string& text) {
     const std::size_t colon = text.find_last_not_of(decimal_digits);
     if (colon == std::string::npos || text[colon] != ':')
@@ -92,7 +94,8 @@ std::uint32_t add_queue(const std::string& text, worker_options& out) {
     return out.queues.emplace_back(next).weight;
 }
 
-/// Sidekiq writes a weight as `mails,4`. A list of numbers alone, such as `1,2`, names queues.
+/// Refuses `mails,4`, which is Sidekiq's syntax for a weight, but would name two queues here. A
+/// list that has only numbers, such as `1,2`, is accepted as a list of queues.
 void refuse_weight_after_comma(const std::vector<std::string>& items) {
     const auto is_number = [](const std::string& text) {
         return !text.empty() && text.find_first_not_of(decimal_digits) == std::string::npos;
@@ -277,7 +280,8 @@ void read_operands(const std::vector<std::string>& arguments, const command_line
     std::size_t weight = 0;
     for (const std::string& list : raw.queues) {
         const std::vector<std::string> items = split_queue_list(list);
-        std::ranges::for_each(items, refuse_url); // other messages would show its password
+        // Refuse a URL first, because the other error messages would print its password.
+        std::ranges::for_each(items, refuse_url);
         refuse_weight_after_comma(items);
         for (const std::string& each : items)
             weight += add_queue(each, out);
@@ -312,7 +316,8 @@ void complete_scheduling(const raw_scheduling& raw, worker_options& options) {
     const auto soon =
         std::max<std::int64_t>(scheduling::rate_limiter::lead / options.rate.interval, 1);
     options.rate.burst = raw.burst ? *raw.burst : soon;
-    // More bodies would only wait here.
+    // Prefetch only as many tasks as the rate lets start soon. Further tasks would only wait in
+    // this worker.
     options.prefetch_count =
         static_cast<std::uint16_t>(std::min<std::int64_t>(options.prefetch_count, soon));
 }
@@ -341,12 +346,15 @@ scheduling::scheduler_options make_scheduler_options(const worker_options& from)
         from.runner() == runner_kind::stay_open && result.start_interval().count() > 0;
     for (const queue_choice& each : from.queues)
         result.weights.push_back(each.weight);
-    if (from.runner() == runner_kind::print) { // each body on its way to stdout is a run
+    if (from.runner() == runner_kind::print) {
+        // Each body that is waiting to be written to stdout counts as a run, and occupies a slot.
         result.slot_count = result.prefetch = from.prefetch_count;
         result.has_buffer_slots = true;
         result.isolates_suspects = false;
         result.long_runs = long_run_policy::ignore;
-    } else { // a consumer for each slot, so that a late acknowledgement costs only its own task
+    } else {
+        // Each slot gets its own consumer, up to consumer_count_max. The broker's consumer timeout
+        // closes a whole channel, so a late acknowledgement then interrupts no other slot's task.
         result.slot_count = result.consumer_count = from.jobs;
         result.batch_size = std::min<std::uint64_t>(
             from.batch_size.value_or(1), from.task_count_max.value_or(scheduling::unlimited));

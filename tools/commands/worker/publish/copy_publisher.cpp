@@ -66,13 +66,16 @@ asio::awaitable<publish_result> copy_publisher::publish(scheduling::outgoing mes
                                                         std::shared_ptr<const delivery> task,
                                                         std::string id) {
     task_copy copy = copy_of(message, *task, id);
-    if (message.starts_in && message.retry_in) // not if it goes to the failed queue after all
+    // `retry_in` is empty if the copy goes to the failed queue after all. Such a copy gets no start
+    // time.
+    if (message.starts_in && message.retry_in)
         copy.delay_until((since_1970() + *message.starts_in).count());
     copy.note_delay(message.delay);
     const std::string_view body = task->body();
     target where{std::move(message)};
     std::string queue = queue_of(where);
-    // The copy would arrive when the alarm ends. Only a failed task has to wait for that.
+    // During an alarm, the copy would reach its queue only when the alarm ends. Only a failed task
+    // has to wait for that. For any other task, the publish fails at once.
     if (by_.is_blocked() && !where.failure) {
         tell(where, "the broker has a memory or disk alarm");
         co_return publish_result::failed;
@@ -119,7 +122,8 @@ publish_result copy_publisher::judge(const target& where, const publish_outcome&
                              where.retry_in.value_or(std::chrono::milliseconds{0}));
         return publish_result::confirmed;
     }
-    // A task that goes back needs no copy: it is requeued.
+    // A missing permission is fatal, except for a copy to the work queue: that task can be requeued
+    // instead.
     if (outcome.code() == reply_code::access_refused && where.to != place::work_queue)
         return refuse(advise(outcome.code(), outcome.text(), context(queue_of(where))));
     if (outcome.code() == errc::header_exceeds_frame_max && where.to != place::work_queue)
@@ -145,7 +149,9 @@ publish_result copy_publisher::judge(const target& where, const publish_outcome&
 
 /// Even the smallest copy does not fit into a frame, so trying again would block the slot forever.
 publish_result copy_publisher::judge_oversized(const target& where) {
-    if (where.retry_in) { // without its count of attempts the task would be retried forever
+    if (where.retry_in) {
+        // The copy has no room for the attempt count, without which the task would be retried
+        // forever.
         say_.warning_once(std::format("a task's headers leave no room to count its attempts; it is "
                                       "moved to {} without a retry",
                                       queues_.failed));
@@ -160,7 +166,8 @@ publish_result copy_publisher::judge_oversized(const target& where) {
          exit_code::configuration});
 }
 
-/// Somebody has deleted the queue, unless it is a rung that was never there.
+/// Handles a copy that the broker has returned because its queue does not exist. Somebody has
+/// deleted the queue, unless it is a retry queue that this worker could not declare.
 publish_result copy_publisher::judge_return(const target& where) {
     const std::string queue = queue_of(where);
     if (where.priority == retry_priority::high) {
@@ -188,14 +195,14 @@ advice_context copy_publisher::context(const std::string& queue) const {
     return make_advice_context(say_.tool(), by_.broker(), queue);
 }
 
-/// To try again would help as little as with the next task.
+/// Reports a refusal as fatal, because it would recur for each further try and each further task.
 publish_result copy_publisher::refuse(const advice& what) {
     tell_.on_refused(what);
     return publish_result::forbidden;
 }
 
-/// Declares a queue again when that has returned a copy: somebody has deleted it. Returns false if
-/// the queue cannot be used.
+/// Declares the copy's queue before its first use, and again after a returned copy has shown that
+/// somebody has deleted the queue. Returns false if the queue cannot be used.
 asio::awaitable<bool> copy_publisher::declare_once(target where) {
     const std::string queue = queue_of(where);
     if (where.to == place::work_queue || where.priority == retry_priority::high ||
@@ -225,8 +232,10 @@ asio::awaitable<bool> copy_publisher::declare_once(target where) {
     co_return true;
 }
 
-/// Returns how a queue of that name differs: it would keep tasks for another time, or lose them. An
-/// administrator may have declared the rungs of a user who may not: publishing will tell.
+/// Declares the retry queue for `time`. If a queue of that name has other arguments, returns the
+/// difference, because such a queue would delay tasks for the wrong time or lose them. A refused
+/// declaration is only recorded: an administrator may have created the queue for this user, and
+/// publishing will show whether it exists.
 asio::awaitable<std::string> copy_publisher::declare_rung(std::chrono::milliseconds time) {
     const std::string queue = retry_queue_name(queues_.work, time);
     try {

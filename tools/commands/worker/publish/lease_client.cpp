@@ -47,10 +47,11 @@ lease_client::execute(scheduling::action::lease step, std::shared_ptr<const deli
     co_return answer;
 }
 
-/// The name is known also when the broker does not answer: the queue may be there.
+/// Records the queue's name before sending the declaration, because the queue may get created even
+/// if the broker's answer never arrives.
 asio::awaitable<void> lease_client::declare(scheduling::lease_answer& answer) {
     const planned_queue plan = plan_lease(queue_, ids_.next(), time_);
-    constexpr std::size_t reported_count_max = 400; // so many names fit into a roll-call answer
+    constexpr std::size_t reported_count_max = 400; // this many names fit into a roll-call answer
     if (declared_.size() == reported_count_max)
         declared_.erase(declared_.begin());
     declared_.push_back(plan.name());
@@ -73,7 +74,8 @@ asio::awaitable<bool> lease_client::publish(const scheduling::action::lease& ste
     co_return outcome.confirmed();
 }
 
-/// Takes the copy out of the queue if it is the last turn's.
+/// Returns the sequence number of the oldest copy in the lease queue, or nothing if the queue is
+/// empty. Removes that copy if its number is at most `step.turn`, and requeues it otherwise.
 asio::awaitable<std::optional<std::uint64_t>>
 lease_client::take_oldest(const scheduling::action::lease& step) {
     const std::function<bool(const delivery&)> takes = [turn = step.turn](const delivery& copy) {

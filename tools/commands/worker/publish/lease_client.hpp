@@ -15,12 +15,13 @@
 
 namespace taskwire::tools::worker {
 
-/// Executes the steps of leases, which keep the copies of long tasks in queues of their own.
+/// Executes the broker requests for leases. A lease keeps the copy of a long-running task in a
+/// queue of its own.
 /// *Lifetimes*: it must outlive its coroutines; what it gets by reference is borrowed.
 /// *Thread safety*: none; everything on the strand.
 class lease_client {
   public:
-    /// `time`: until a copy goes back to `queue`.
+    /// `time` is the lease time, after which the broker returns a copy to the work queue `queue`.
     lease_client(control_channel& by, uuid_source& ids, std::string queue,
                  std::chrono::milliseconds time, reporter& say)
         : by_(by),
@@ -30,12 +31,13 @@ class lease_client {
           say_(say),
           markers_(by, queue_, ids.next(), time, say) {}
 
-    /// `task` and `id` are what it is about.
+    /// `task` is the leased task, and `id` is its id.
     asio::awaitable<scheduling::lease_answer>
     execute(scheduling::action::lease step, std::shared_ptr<const delivery> task, std::string id);
-    /// Deletes the queue of a lease with what is in it. Returns nothing if that is done.
+    /// Deletes a lease queue with its contents. Returns the error if the deletion fails.
     asio::awaitable<std::optional<error>> remove(std::string queue);
-    /// The lease queues that it has declared and not deleted, up to the newest few hundred.
+    /// The lease queues that this client has declared and not deleted. Only the newest few hundred
+    /// are listed.
     const std::vector<std::string>& queues() const { return declared_; }
 
   private:

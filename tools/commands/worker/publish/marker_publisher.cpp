@@ -10,11 +10,13 @@ namespace taskwire::tools::worker {
 
 namespace {
 
-/// One marker serves all copies within this fraction of the lease time, however many tasks run.
+/// While it has leases, a worker publishes at most this many markers per lease time, however many
+/// tasks it runs. Each marker covers all copies that are confirmed until the next marker is due.
 constexpr int markers_per_lease_time = 10;
 /// The time that an expired copy may need to reach its work queue.
 constexpr std::chrono::seconds return_time_max{1};
-/// Withdrawing reads the whole marker queue. In a longer one, the markers are left to expire.
+/// A withdrawal reads the whole marker queue. If the queue has more markers than this, the worker
+/// leaves its markers to expire instead.
 constexpr std::uint32_t read_count_max = 100;
 /// Workers that withdraw at the same time hold each other's markers, so each tries again after a
 /// random pause.

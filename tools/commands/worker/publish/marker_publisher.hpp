@@ -29,7 +29,8 @@ class marker_publisher {
 
     /// Makes sure that a marker outlasts the copy that a lease queue has just confirmed.
     asio::awaitable<void> extend();
-    /// Removes this worker's markers unless it `has_leases`, so that nobody waits for their expiry.
+    /// Removes this worker's markers, so that nobody has to wait for them to expire. Does nothing
+    /// if `has_leases` returns true.
     asio::awaitable<void> withdraw(std::function<bool()> has_leases);
 
   private:

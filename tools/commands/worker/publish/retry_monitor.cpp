@@ -12,19 +12,21 @@ namespace taskwire::tools::worker {
 
 namespace {
 
-/// From its expiry in the retry queue until a task is ready in its queue: some milliseconds, unless
-/// the broker is busy.
+/// The time allowed for a task to move from its retry queue to the work queue once it has expired.
+/// The move takes a few milliseconds, unless the broker is busy.
 constexpr std::chrono::seconds move_time_max{1};
 constexpr std::chrono::seconds check_interval_max{60};
 constexpr std::chrono::seconds check_interval_min{1};
 constexpr std::chrono::milliseconds check_lead{500};
 /// After this time, other workers may have created queues that the last search has not seen.
 constexpr std::chrono::minutes search_validity{1};
-/// A run that waits for tasks in such a retry queue says so.
+/// If --exit-when-empty waits for tasks in a retry queue with at least this delay, the worker
+/// warns.
 constexpr std::chrono::seconds long_wait{10};
-/// How often a retry queue is renewed. One with tasks seldom, and never at once: up to RabbitMQ 4.2
-/// that counts as a failed delivery of the first one, and 20 of them, also by many short runs, end
-/// its wait.
+/// How often a retry queue is renewed, so that it does not expire. A queue that holds tasks is
+/// renewed rarely, and not at its first check. Up to RabbitMQ 4.2, each renewal counts as a failed
+/// delivery of the first task, and 20 failed deliveries end that task's wait early. Many
+/// short-lived workers could reach that number if each renewed the queue at once.
 constexpr std::chrono::minutes renewal_if_empty{1};
 constexpr std::chrono::hours renewal_if_used{12};
 
@@ -76,10 +78,11 @@ void retry_monitor::on_retry(const std::string& name, std::chrono::milliseconds 
     retry_queue& used = entry_for(name);
     used.is_missing = false;
     used.due_times.insert(now + at_least);
-    // A longer wait is seen in the queue itself.
+    // A task with a short delay may leave the retry queue before a count shows it, so it is
+    // presumed to be moving. A task with a longer delay shows up in the retry queue's count.
     const auto unseen = std::min<std::chrono::milliseconds>(used.time, move_time_max);
     moving_until_ = std::max(moving_until_, now + unseen + move_time_max);
-    if (now + at_least < check_at_) { // that check would be too late
+    if (now + at_least < check_at_) { // the task is due before the planned check
         check_at_ = std::min(check_at_, next_check_at());
         wake();
     }
@@ -110,8 +113,8 @@ asio::awaitable<std::optional<std::uint32_t>> retry_monitor::count(retry_queue& 
     co_return counts->ready;
 }
 
-/// An `expires` policy deletes a retry queue with its tasks. Consumers and basic.get put that off,
-/// publishers do not. Source: rabbit_fifo, is_expired().
+/// An `expires` policy deletes an unused retry queue with its tasks. A consumer or a basic.get
+/// restarts the expiry timer, but publishing does not. Source: rabbit_fifo, is_expired().
 asio::awaitable<void> retry_monitor::renew(retry_queue& which, bool has_tasks) {
     const auto now = clock::now();
     const std::chrono::milliseconds pause = has_tasks ? renewal_if_used : renewal_if_empty;
@@ -190,8 +193,9 @@ asio::awaitable<std::optional<std::uint64_t>> retry_monitor::count_waiting() {
     co_return total == 0U && may_be_moving() ? std::nullopt : total;
 }
 
-/// Shortly before a task is due, because later nobody can tell whether it was lost. A queue that
-/// does not answer is checked seldom, because each try can cost the control connection.
+/// The next check comes shortly before a task is due. After that time, a missing retry queue no
+/// longer shows whether the task was lost or has returned. While a queue does not answer, checks
+/// are rare, because each check can make the broker close the control connection.
 retry_monitor::clock::time_point retry_monitor::next_check_at() const {
     const auto now = clock::now();
     auto next = now + check_interval_max;

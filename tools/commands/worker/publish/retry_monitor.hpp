@@ -16,8 +16,8 @@
 
 namespace taskwire::tools::worker {
 
-/// Watches the retry queues of one work queue. It keeps them from expiring, and reports if one is
-/// deleted with tasks of this worker.
+/// Watches the retry queues of one work queue. The monitor keeps those queues from expiring, and
+/// reports an error if one of them is deleted while it holds tasks of this worker.
 /// *Lifetimes*: it must outlive its coroutines; what it gets by reference is borrowed.
 /// *Thread safety*: none; everything on the strand.
 class retry_monitor : public service {
@@ -25,20 +25,24 @@ class retry_monitor : public service {
     retry_monitor(const strand& executor, queue_counter& counter, const connection_watch& outages,
                   reporter& log, std::string queue, std::vector<std::chrono::milliseconds> delays);
 
-    /// `command` sets a policy under which no task is lost.
+    /// `command` is the rabbitmqctl command for a safe policy. It is suggested when tasks were
+    /// lost.
     void set_policy(std::string command) { policy_ = std::move(command); }
 
     asio::awaitable<void> run();
-    /// Asks only about queues that were seen or used, because the broker logs a missing one as an
-    /// error. After the stop, only those with tasks of this worker matter.
+    /// Checks only the retry queues that this worker has seen or used, because the broker logs an
+    /// error for each request about a missing queue. Once the monitor is stopped, it checks only
+    /// the queues that hold tasks of this worker.
     asio::awaitable<void> check();
 
-    /// That retry queue has confirmed a task of this worker, which waits for `at_least` so long.
+    /// Call it when the retry queue `name` has confirmed a task of this worker. The task will wait
+    /// there for `at_least` or longer.
     void on_retry(const std::string& name, std::chrono::milliseconds at_least);
-    /// That retry queue has been deleted.
+    /// Call it when the retry queue `name` turns out to have been deleted.
     void on_missing(const std::string& name);
 
-    /// True if a task may be on its way back: for a moment the broker shows it in neither queue.
+    /// True if a task may be moving from a retry queue to the work queue. For a moment, the broker
+    /// counts such a task in neither queue.
     bool may_be_moving() const { return clock::now() < moving_until_; }
     /// Returns a lower bound on the waiting tasks. It is 0 only if no task waits in a retry queue
     /// or is on its way back, and empty if that is unknown. *Errors*: throws taskwire::error.
@@ -57,10 +61,10 @@ class retry_monitor : public service {
     struct retry_queue {
         std::chrono::milliseconds time;
         std::string name;
-        std::multiset<clock::time_point> due_times = {}; // of this worker's tasks
+        std::multiset<clock::time_point> due_times = {}; // when this worker's tasks are due
         bool is_missing = false;
         std::optional<clock::time_point> renewed_at = {};
-        int failure_count = 0; // of consecutive checks
+        int failure_count = 0; // consecutive failed checks
     };
 
     clock::time_point next_check_at() const;
@@ -77,13 +81,13 @@ class retry_monitor : public service {
     std::string queue_;
     std::vector<std::chrono::milliseconds> delays_;
     std::string policy_;
-    std::list<retry_queue> queues_; // it grows while coroutines go through it
+    std::list<retry_queue> queues_; // a list, because it grows while coroutines iterate over it
     clock::time_point check_at_ = {};
     clock::time_point moving_until_ = {};
     clock::time_point search_due_ = {};
     bool may_have_marker_queue_ = true;
     bool has_lost_tasks_ = false;
-    bool is_forbidden_ = false; // to check at all
+    bool is_forbidden_ = false; // the broker has refused a check, so run() ends
     bool may_renew_ = true;
 };
 

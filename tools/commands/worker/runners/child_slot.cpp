@@ -161,7 +161,7 @@ child_spec child_slot::make_spec() {
         variables.emplace_back("PYTHONUNBUFFERED=1");
     task_command command = make_task_command(options, {.slot = std::to_string(number_ + 1)},
                                              child_environment(environ, variables))
-                               .value(); // only the text of a task can be unfit
+                               .value(); // only a task's text could cause an error
     spec.argv = std::move(command.argv);
     spec.environment = std::move(command.environment);
     spec.input = &input_;
@@ -186,8 +186,8 @@ child_spec child_slot::make_spec() {
     return spec;
 }
 
-/// A child that is never seen waiting for input gets its first request after half of its time to
-/// start.
+/// True while the first request should be held back, because the child is not yet waiting for
+/// input. A child that is never seen waiting gets the request after half of the start timeout.
 bool child_slot::is_still_starting() {
     const auto timeout = context_.options.start_timeout;
     const auto delay_max = (timeout.count() > 0 ? timeout : start_timeout_default) / 2;

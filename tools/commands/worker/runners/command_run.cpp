@@ -129,11 +129,12 @@ void command_run::terminate() {
         output_->stop_waiting();
     if (child_.running())
         child_.terminate();
-    else // only its output is unread
+    else // the command has exited, and the run only waits for its output to be written
         on_end_({});
 }
 
-/// A command that has read nothing may have opened /dev/stdin anew, or mapped it.
+/// True if the command has read only a part of its batch. An offset of 0 does not count, because
+/// the command may have reopened /dev/stdin, or mapped it into memory.
 bool command_run::has_left_input() const {
     struct stat input{};
     if (!batch_input_ || ::fstat(batch_input_.get(), &input) != 0)
@@ -158,7 +159,7 @@ void command_run::on_child_end(const child_result& result) {
         captured_->on_left_open();
     if (captured_)
         how = captured_->finish(std::move(how));
-    child_ = {}; // it owns the result
+    child_ = {}; // this invalidates `result`, which child_ owns
     // A terminated command can still exit with 0, but its task is not acknowledged, and its output
     // may never be written.
     output_->end(!is_terminated_ && is_success(how), [weak = weak_from_this(), how] {

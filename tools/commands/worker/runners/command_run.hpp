@@ -23,8 +23,10 @@
 namespace taskwire::tools::worker {
 
 /// One run of a command, for a task or a batch, until its output is written.
-/// *Lifetimes*: whoever calls it holds it meanwhile; `on_end` must drop it. References are
-/// borrowed. *Thread safety*: none; everything on one strand.
+/// *Lifetimes*: `on_end` must release the owner's shared_ptr, and can be called from within a
+/// member function. So a caller must hold its own shared_ptr for the duration of each call.
+/// References are borrowed.
+/// *Thread safety*: none; everything on one strand.
 class command_run : public std::enable_shared_from_this<command_run> {
   public:
     using end_function = std::function<void(const scheduling::run_result&)>;
@@ -57,14 +59,18 @@ class command_run : public std::enable_shared_from_this<command_run> {
     task_info info_; // of the first task
     end_function on_end_;
     body_file metadata_file_;
-    body_file file_; // if an argument names it
+    body_file file_; // holds the body, if the command uses {file}
     std::unique_ptr<task_output> output_;
-    unique_fd batch_input_; // shares its offset with the stdin of a batch of several tasks
-    std::optional<output_capture> captured_; // its stdout
+    /// A duplicate of the stdin of a batch with several tasks. The duplicate shares the file
+    /// offset, and so shows how much the command has read.
+    unique_fd batch_input_;
+    std::optional<output_capture> captured_; // the command's stdout, for --reply or --then
     output_tail stdout_tail_;
     output_tail stderr_tail_; // with --share-stderr
     child child_;
-    bool may_echo_answer_ = false; // the body itself ends like a handler's answer
+    /// True if the body ends like a long-lived child's answer. Such a line on stdout may then be a
+    /// mere echo of the body.
+    bool may_echo_answer_ = false;
     bool is_terminated_ = false;
     bool has_stdout_ended_ = false;
 };

@@ -35,7 +35,7 @@ check_result check_argument(std::string_view argument, std::string_view body) {
     return {};
 }
 
-/// A dash alone, or before a letter or another dash.
+/// True for a lone dash, and for text that starts with a dash followed by a letter or another dash.
 bool looks_like_option(std::string_view text) {
     constexpr std::string_view option_starts =
         "-ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz";
@@ -67,7 +67,9 @@ check_result insert_values(const command_template& source, const placeholder_val
     return {};
 }
 
-/// A value that is the name of a variable leads bash on to that variable.
+/// True if bash's arithmetic could run a part of the task as a command. Arithmetic also evaluates a
+/// variable whose name appears in a value. So if a value mentions a TASK_ variable, all those
+/// variables are checked.
 bool has_code_in_arithmetic(const worker_options& options, const placeholder_values& values,
                             const task_command& command) {
     std::string named_values;

@@ -22,8 +22,9 @@ struct task_command {
     std::vector<std::pair<std::string, std::string>> fields = {}; // by placeholder
 };
 
-/// Fills in options.command, and adds the variables of fields and placeholders to `environment`.
-/// `values` needs no fields. `warn` is called for each field that cannot get a variable.
+/// Replaces the placeholders in options.command, and adds the variables of fields and placeholders
+/// to `environment`. The caller need not set `values.fields`, because the fields are read from the
+/// body. `warn` is called for each field that cannot get a variable.
 /// *Errors*: returns why the task is unfit.
 std::expected<task_command, std::string>
 make_task_command(const worker_options& options, placeholder_values values,

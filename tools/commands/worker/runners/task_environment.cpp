@@ -17,12 +17,14 @@ namespace taskwire::tools::worker {
 
 namespace {
 
-/// The kernel refuses a string over 128 KiB, and all of them together over a quarter of the stack.
+/// Exec fails if one variable exceeds 128 KiB, or if all arguments and variables together exceed a
+/// quarter of the stack limit.
 constexpr std::size_t header_value_size_max = 32 * std::size_t{1024};
 
 constexpr std::string_view header_prefix = "TASK_H_";
 
-/// No two headers share it, and variable_name() never makes a lower-case x.
+/// A variable name that is unique to this header. It cannot collide with an ordinary header
+/// variable either, because variable_name() never produces a lower-case x.
 std::string hex_variable(std::string_view header) {
     std::string name = std::format("{}0x", header_prefix);
     for (const char c : header)

@@ -35,10 +35,12 @@ run_status judge(const child_result& result, const scheduling::exit_statuses& st
     case ending::timed_out:
         return run_status::failed;
     case ending::could_not_execute:
-        // E2BIG is this task's fault; ENOMEM and the like are nobody's.
+        // E2BIG means that this task's arguments or variables are too large, so the task fails.
+        // Errors such as ENOMEM are not caused by the task, so the start is tried again.
         if (result.error == E2BIG)
             return run_status::failed;
-        if (result.error == ENOENT || result.error == EACCES) // it has passed the check at start-up
+        // The command was executable at start-up, so it may be missing only for a moment.
+        if (result.error == ENOENT || result.error == EACCES)
             return run_status::await_command;
         return is_program_missing(result.error) ? run_status::stop_worker : run_status::start_again;
     case ending::could_not_start:

@@ -17,7 +17,7 @@ scheduling::run_status judge(const child_result& result,
 /// What happened, without its cause: "exit status 3", "signal 9 (Killed)", "timeout after 2s".
 std::string describe(const child_result& result);
 
-/// What holds up the command with this process id.
+/// Describes why the command with this process id has not ended.
 std::string describe(child_notice what, pid_t command);
 
 /// Why a task has failed, in one line for people: describe() and the last line of stderr. Its first
@@ -38,7 +38,7 @@ scheduling::run_result to_failure(const child_result& result);
 /// The result of a batch whose command has succeeded without reading all bodies.
 scheduling::run_result judge_partial_read(const child_result& result);
 
-/// All that the scheduler has to know.
+/// Converts the way a command has ended into the result that the scheduler acts on.
 scheduling::run_result to_run_result(const child_result& result,
                                      const scheduling::exit_statuses& stop_codes);
 

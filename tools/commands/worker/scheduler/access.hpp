@@ -13,12 +13,13 @@ namespace taskwire::tools::scheduling {
 struct standing_consumers {
     std::size_t count = 0;
     std::size_t prefetch = 1;  // per consumer
-    std::size_t remainder = 0; // so many consumers get one more
+    std::size_t remainder = 0; // this many consumers get a prefetch that is higher by one
 };
 
-/// Each consumer has a channel, and from RabbitMQ 4.4.1 on a connection has only 256 by default.
-/// The others are for the worker's services, and for channels that are still closing. Further slots
-/// share these consumers.
+/// The most consumers that a worker keeps on one queue; further slots share these consumers. Each
+/// consumer has its own channel, and from RabbitMQ 4.4.1 on a connection may have only 256 channels
+/// by default. The remaining channels are for the worker's services, and for channels that are
+/// still closing.
 inline constexpr std::size_t consumer_count_max = 200;
 
 /// Like standing_consumers, but the last consumer stays subscribed even while the worker has no

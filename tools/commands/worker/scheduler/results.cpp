@@ -69,9 +69,10 @@ void scheduler::on_run_ended(std::size_t slot, const run_result& result) {
     }
 }
 
-/// Only exit status 0 acknowledges a batch: a command that exits with a stop code may have read
-/// only a part of the batch. A run that was terminated has done none of its tasks, whatever it
-/// reports. After a failure each task runs again, alone.
+/// A batch is acknowledged only if its command exits with status 0, because a command that exits
+/// with a stop code may have read only a part of the batch. If the worker has terminated the run,
+/// none of the tasks counts as done, whatever the command's status. After a failure, each task of
+/// the batch runs again on its own.
 void scheduler::on_batch_ended(std::size_t slot, const run_result& result) {
     const std::vector<delivery_number> members = slots_[slot].run;
     const bool is_terminated = slots_[slot].is_terminated;

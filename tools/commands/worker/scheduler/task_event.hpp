@@ -16,8 +16,8 @@ namespace taskwire::tools::scheduling {
 enum class task_outcome {
     done,
     retried,     // its copy waits in a retry queue
-    failed,      // its copy is in the failed queue, or it was dropped
-    handed_back, // to its queue
+    failed,      // its copy is in the failed queue, or the task was dropped
+    handed_back, // it was returned to its queue unfinished
     redelivered, // its channel has closed, so the broker delivers it again
     deleted,     // it is unfinished, and its queue was deleted
 };
@@ -26,7 +26,7 @@ inline constexpr std::array all_outcomes{task_outcome::done,        task_outcome
                                          task_outcome::failed,      task_outcome::handed_back,
                                          task_outcome::redelivered, task_outcome::deleted};
 
-/// As logs and metrics call it.
+/// The name of the outcome in logs and metrics.
 constexpr std::string_view name_of(task_outcome outcome) {
     switch (outcome) {
     case task_outcome::done:
@@ -58,7 +58,8 @@ struct task_end {
     bool points_at_command = false;        // the failure suggests that any task would fail
 };
 
-/// The names are those of the JSON log. A comment lists the members of task_event that are set.
+/// The names are also those of the JSON log. Each comment names the members of task_event that are
+/// set for that kind of event.
 enum class event_kind {
     over,    // `end`; the last event of a task
     begun,   // `attempt`, `waited`
@@ -66,36 +67,36 @@ enum class event_kind {
     noticed, // `error`: a remark about a command that keeps running
 
     // a run that did not succeed
-    batch_failed,      // `error`; its `count` tasks run alone
-    not_started,       // `error`; tried again after `time`
-    ended_with_worker, // `error`; the signal was meant for both
+    batch_failed,      // `error`; the batch's `count` tasks run again, one at a time
+    not_started,       // `error`; the start is tried again after `time`
+    ended_with_worker, // `error`; the signal that ended the command also stops the worker
     retried,           // `error`; attempt `count` follows after `time`
-    kept,              // `error`; in the failed queue
+    kept,              // `error`; the task was moved to the failed queue
     dropped,           // `error`
-    not_kept,          // `error`; no queue accepts its copy
+    not_kept,          // `error`; no queue accepts the task's copy, so the task is requeued
     result_not_sent,   // its reply or its chained tasks are not confirmed, so it runs again
     stop_asked,        // `error`: why the command or the retry policy stops the worker
-    command_unusable,  // `error`; it would fail for every task
+    command_unusable,  // `error`; the command would fail for every task
 
     // deliveries that do not start a run
-    runs_lost,     // `count` of its runs were interrupted
-    known_as_done, // only its acknowledgement was lost
+    runs_lost,     // `count` of the task's earlier runs were interrupted
+    known_as_done, // the task is done, and only its acknowledgement was lost
     runs_already,
-    delayed, // it is not due, and waits for `time`
+    delayed, // the task is not due, and waits for `time`
 
     // late or lost acknowledgements
-    taken_back,         // by the broker: `error`, `remedy`; the task may be unknown
-    acknowledged_later, // when it is redelivered
-    runs_again,         // although it is done
-    ack_lost,           // the same, after it was reported as done
+    taken_back,         // `error`, `remedy`; the broker took a task back; `task_id` may be ""
+    acknowledged_later, // the task is done, and will be acknowledged when it is redelivered
+    runs_again,         // the task is done, but will be redelivered and run again
+    ack_lost,           // like runs_again, but the task has already been reported as done
     queue_deleted,      // `count` is 1 if the task has finished anyway
     killed_on_loss,     // because of --on-lost kill
     killed_unrecognizable,
 
     // runs that outlast the broker's consumer timeout
-    overdue,    // after `time`; the run will be lost
-    leased,     // after `time`
-    lease_held, // in `lease_queue`
+    overdue,    // the task has run for `time`, and the broker will take it back
+    leased,     // the task has run for `time`, and moves to a lease
+    lease_held, // `lease_queue` now holds a copy of the task
     lease_sole, // only `lease_queue` has the task
     lease_doubtful,
     lease_lost,
@@ -105,7 +106,7 @@ enum class event_kind {
     breaker_closed,
 };
 
-/// Something that has happened to a task or a queue. worker/event_text turns it into a message.
+/// Something that has happened to a task or a queue. report/event_text.hpp turns it into a message.
 struct task_event {
     event_kind kind = event_kind::over;
     std::string task_id = {};

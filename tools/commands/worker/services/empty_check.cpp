@@ -37,7 +37,9 @@ empty_check::empty_check(const service_context& context)
 }
 
 void empty_check::on_disconnected(const close_reason& reason) {
-    if (!reason.by_peer) // a node that closes a connection returns its deliveries
+    // If the broker itself has closed the connection, its node is alive and requeues the
+    // deliveries.
+    if (!reason.by_peer)
         std::ranges::for_each(dead_nodes_, &dead_node_check::on_disconnected);
     is_broker_away_ = is_broker_away_ || !is_channel_limit(to_error(reason));
 }
@@ -245,18 +247,20 @@ asio::awaitable<bool> empty_check::are_retry_queues_empty(work_queue& queue) {
     co_return waiting == 0U;
 }
 
-/// Markers do not show whether their worker is alive. But if a worker is running a leased task and
-/// is not shutting down, it will get any task that returns, so this one need not wait.
+/// True if this worker need not wait for a leased task. A lease marker does not show whether its
+/// worker is alive, so a marker normally means waiting. The exception is another worker that runs a
+/// leased task and is not shutting down: that worker will get any task that returns from a lease.
 asio::awaitable<bool> empty_check::are_leases_empty(const work_queue& queue) {
     if (!queue.retries.may_have_marker_queue())
         co_return true;
-    const bool is_withdrawing = context_.tasks.has_leases(); // its own markers are about to go
+    // While this worker is still deleting its leases, the markers may be its own.
+    const bool is_withdrawing = context_.tasks.has_leases();
     queue_answer answer;
     const std::function<asio::awaitable<void>()> count = [&]() -> asio::awaitable<void> {
         try {
             answer = co_await context_.counter.survey(marker_queue_of(queue.name),
                                                       proof::without_consumers);
-        } catch (const error&) { // a user who may not use leases
+        } catch (const error&) { // the user lacks the permissions for leases
             answer = no_such_queue{};
         }
     };
@@ -332,7 +336,9 @@ asio::awaitable<bool> empty_check::is_queue_empty(const work_queue& queue, bool 
         if (!each->is_open()) // the consumer may have returned a task to the queue
             co_return false;
         const queue_counts counts = co_await each->read_counts();
-        if (may_lack_leader(counts)) // shows whether the leader is missing, or was only busy
+        // Zero counts may come from a missing leader or a busy one. is_proven_empty() finds out
+        // which, and handles an outage. In both cases the queue does not count as empty this time.
+        if (may_lack_leader(counts))
             co_await is_proven_empty(queue);
         if (counts.ready > 0 || may_lack_leader(counts))
             co_return false;

@@ -49,17 +49,20 @@ class empty_check : public service {
     struct own_retries {
         std::multimap<std::pair<std::string, std::uint64_t>, clock::time_point> due_by_attempt;
         stats::hidden_tasks hidden;
-        std::uint64_t total = 0;        // lower bound on ready tasks plus this worker's deliveries
-        std::optional<bool> may_reject; // the queue may have been full or down at the last sample
+        std::uint64_t total = 0; // lower bound on ready tasks plus this worker's deliveries
+        /// True if the queue may have been full or unavailable at the last sample.
+        std::optional<bool> may_reject;
 
         clock::time_point needs_samples_from() const;
-        /// If the queue `is_shared`, other workers may get the tasks that are due or nearly so.
+        /// `is_shared` is true if other workers take tasks from the queue. They may get the retries
+        /// that are due or nearly due, so this worker stops expecting those.
         void on_sample(bool may_reject_now, bool is_shared);
     };
 
     struct outage_record {
         stats::awaited_tasks awaited;
-        std::optional<clock::time_point> unanswered_since; // by the queue's leader
+        /// Since when the queue's leader has not answered.
+        std::optional<clock::time_point> unanswered_since;
     };
 
     asio::awaitable<void> sample(const work_queue& queue);
@@ -79,7 +82,8 @@ class empty_check : public service {
     std::deque<dead_node_check> dead_nodes_; // by queue
     std::optional<advice> refusal_;          // see finding
     bool is_watching_ = false;               // run() samples periodically and needs no wake()
-    bool is_broker_away_ = false;            // it has not just refused a channel
+    /// True if the connection was lost for another reason than a channel limit.
+    bool is_broker_away_ = false;
     bool has_lost_tasks_ = false;
 };
 

@@ -18,12 +18,14 @@ namespace taskwire::tools::worker {
 namespace {
 
 constexpr std::chrono::seconds slot_check_interval{1};
-/// A healthy broker confirms a copy sooner.
+/// The worker counts as stuck only after this time. A healthy broker confirms a copy well within
+/// it.
 constexpr std::chrono::seconds stuck_time_max{3};
 constexpr std::chrono::seconds plain_interval{10};
 constexpr std::size_t plain_width = 1000;
 
-/// For a body on its way to stdout, these would only be noise.
+/// True for the events that report a terminated command. With --to-stdout there is no command, so
+/// these events are not logged.
 bool is_about_commands(scheduling::event_kind which) {
     using enum scheduling::event_kind;
     return which == killed_on_loss || which == killed_unrecognizable || which == queue_deleted;

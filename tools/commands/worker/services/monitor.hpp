@@ -17,13 +17,13 @@
 
 namespace taskwire::tools::worker {
 
-/// All that others see of a worker: its log, status line and summary, the answers of --health, and
-/// its reports to a service manager. It changes nothing about tasks.
+/// Reports the worker's state to the outside: the log, the status line, the summary, the answers of
+/// --health, and the notifications to a service manager. The monitor never affects a task.
 /// *Lifetimes*: it must outlive the run of the event loop; what it gets by reference is borrowed.
 /// *Thread safety*: none; everything on the strand.
 class monitor : public service {
   public:
-    /// *Errors*: throws usage_error if it cannot listen.
+    /// *Errors*: throws usage_error if it cannot listen on the address of --health.
     monitor(const service_context& context, queue_sampler& samples,
             const std::deque<shared_limit>& limits);
     monitor(const monitor&) = delete;
@@ -32,32 +32,34 @@ class monitor : public service {
 
     /// Notes for how long the slots have been stuck.
     asio::awaitable<void> run();
-    /// True if anybody would see the counts of the queue_sampler.
+    /// True if --health or the status line shows the counts of the queue_sampler.
     bool shows_counts() const;
 
-    /// The broker has registered the consumers.
+    /// Call it when the worker starts to take tasks.
     void on_working();
     void on_event(const scheduling::task_event& what);
     void say(const event_line& line, const std::string& remedy = {});
     void on_reconnected() { metrics_.on_reconnected(); }
     void on_draining();
-    /// It shows no more status.
+    /// Stops updating the status line.
     void on_closing();
-    /// Stops answering --health and reporting, which go on while the worker closes.
+    /// Stops the --health server and the notifications to the service manager. Both keep running
+    /// after on_closing().
     void close();
 
-    /// For a roll call; without the id.
+    /// The worker's answer to a roll call of that queue. The caller fills in the worker's id.
     worker_report report_on(std::size_t queue) const;
-    /// `written`: bytes on stdout.
+    /// Prints the final summary. `written` is the number of bytes that were written to stdout.
     void summarize(std::uint64_t written);
 
   private:
     bool is_stuck() const;
     std::string status(std::size_t width);
     std::size_t slot_count() const { return options_.runs_commands() ? options_.jobs : 1; }
-    /// Both are "" if all is well.
+    /// This function and why_not_ready() return "" if all is well.
     std::string why_not_live() const;
-    /// `only_for`: a queue, which the pause or the breaker of another does not affect.
+    /// If `only_for` names a queue, the pauses and circuit breakers of the other queues are
+    /// ignored.
     std::string why_not_ready(std::optional<std::size_t> only_for = {}) const;
     health::response respond(const health::request& asked);
     void report();
@@ -74,7 +76,9 @@ class monitor : public service {
     status_ticker ticker_;
     std::optional<clock::time_point> stuck_since_;
     asio::steady_timer next_report_;
-    bool shows_bodies_; // only on a terminal: a body can be secret, and other logs are kept
+    /// Bodies are logged only to a terminal, because a body can be secret and other logs are
+    /// stored.
+    bool shows_bodies_;
     health::service_phase phase_ = health::service_phase::starting;
     bool is_closed_ = false;
 };

@@ -87,7 +87,8 @@ asio::awaitable<void> pause_watch::check(bool may_borrow_channel) {
     borrows_channel_ =
         !is_read && context_.pool.control().lacks_channel() && may_borrow_channel && !is_paused();
     if (borrows_channel_) {
-        if (queue_.pause_problem.empty()) // held tasks must run to free their channels
+        // A channel becomes free only when its tasks have run, so let the held tasks start.
+        if (queue_.pause_problem.empty())
             context_.intake.call(&scheduler::set_paused, queue_.number, false);
         const std::function<asio::awaitable<void>()> read_marker = [this] {
             return read_on_lent_channel();
@@ -131,7 +132,8 @@ asio::awaitable<bool> pause_watch::read() {
     read_at_ = clock::now();
     if (has_marker && !is_paused()) {
         context_.intake.call(&scheduler::await_pause_check, queue_.number);
-        co_await supervisor_.complete_traits(queue_.number); // before its consumers are cancelled
+        // The traits decide which consumers may be cancelled, so read them before the pause starts.
+        co_await supervisor_.complete_traits(queue_.number);
         context_.log.info(std::format("queue '{}' is paused; to resume it: {}", queue_.name,
                                       suggested_command("resume", shell_operands({queue_.name}))));
         supervisor_.warn_of_unknown_traits(queue_.number);

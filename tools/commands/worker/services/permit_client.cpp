@@ -110,8 +110,9 @@ asio::awaitable<void> permit_client::replace_channel() {
     channel_ = co_await connection_->open_channel();
 }
 
-/// The broker closes a connection that exceeds a limit on channels, which would free the permits.
-/// So the control connection first finds out whether there is room.
+/// Opens the channel for verify(). The broker closes a connection that exceeds a channel limit, and
+/// closing this connection would free the permits. So a trial channel on the control connection
+/// first shows whether there is room.
 asio::awaitable<void> permit_client::open_check_channel() {
     try {
         if (!pool_.is_sharing(purpose::control))
@@ -129,8 +130,8 @@ asio::awaitable<void> permit_client::open_check_channel() {
     }
 }
 
-/// True if the permits use the main connection only because of an earlier outage. They can move
-/// while the worker holds none.
+/// True if the permits use the main connection only because of an earlier outage, and can move back
+/// to a connection of their own. They can move only while the worker holds no permit.
 bool permit_client::should_stop_sharing() const {
     return uses_main() && permits_.empty() && !pool_.has_met_limit(purpose::permits) &&
            !pool_.is_current(purpose::permits, connection_);
@@ -194,8 +195,10 @@ asio::awaitable<void> permit_client::renew() {
 
 // --- permits
 
-/// A basic.get goes through the queue's log, whereas a former leader still answers a passive
-/// declaration. It takes no message of a roll call, because the consumers leave none in the queue.
+/// Checks that the permit queue still has a leader with a majority. The check is a basic.get, which
+/// goes through the queue's Raft log, whereas even a former leader answers a passive declaration.
+/// The basic.get cannot take a message of a roll call, because the consumers leave none in the
+/// queue.
 /// Source: RabbitMQ 3.10 to 4.3, rabbit_fifo_client.erl, dequeue.
 asio::awaitable<bool> permit_client::verify() {
     if (permits_.empty())
@@ -352,7 +355,9 @@ asio::awaitable<std::uint64_t> permit_client::call_roll(std::uint64_t taken) {
         live = std::max(live, scheduling::saturating_sub(received_positions_[index],
                                                          received_positions_[index - 1]));
     const std::uint64_t start_count = co_await count_starts();
-    const std::uint64_t still_taken = co_await count_taken(); // released permits were live
+    // A permit that was released during the roll call had a live holder, so it is added to the
+    // result.
+    const std::uint64_t still_taken = co_await count_taken();
     co_return live + start_count + scheduling::saturating_sub(taken, still_taken);
 }
 

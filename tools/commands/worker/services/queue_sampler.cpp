@@ -21,7 +21,8 @@ queue_sampler::queue_sampler(const service_context& context)
       presumed_(context.queues.size()) {}
 
 asio::awaitable<void> queue_sampler::run() {
-    co_await sleep_for(redrawn_line::interval); // a short-lived worker sends no request
+    // Wait before the first sample, so that a short-lived worker sends no request at all.
+    co_await sleep_for(redrawn_line::interval);
     while (!is_stopped()) {
         for (const work_queue& each : context_.queues)
             if (!is_stopped() && context_.outages.is_connected() && !each.loss)

@@ -94,7 +94,9 @@ asio::awaitable<void> queue_supervisor::complete_traits(std::size_t queue) {
     work_queue& entry = queues_[queue];
     if (!entry.traits.is_complete && options_.fetches_on_demand() &&
         states_[queue].reopen_at == scheduling::never) {
-        entry.traits.expires = true; // assume the worst, since fetches stop renewing the queue
+        // The worker may stop fetching from the queue now, and only fetches keep a queue with
+        // x-expires alive. So assume that the queue expires, which gives it a pinned consumer.
+        entry.traits.expires = true;
         driver_.call(&scheduler::open_queue, queue, entry.traits);
     }
     if (entry.traits.is_complete || !states_[queue].trait_obstacle.empty() ||

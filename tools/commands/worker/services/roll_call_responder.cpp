@@ -17,9 +17,9 @@ constexpr std::size_t question_count_max = 1'000;
 constexpr std::size_t question_bytes_max = std::size_t{1} << 20U;
 /// Answers go only to direct reply-to, so that a roll call cannot make the worker write to a queue.
 constexpr std::string_view direct_reply_prefix = "amq.rabbitmq.reply-to.";
-/// RabbitMQ 4 holds the declare of a queue on a crashed node for a minute. After these times the
-/// worker uses the standby queue. The shorter time applies if the worker has listened for roll
-/// calls before.
+/// RabbitMQ 4 takes a minute to answer the declaration of a queue whose node has crashed. So the
+/// worker waits only this long, and then uses the standby queue. The shorter time applies if the
+/// worker has listened for roll calls before.
 constexpr std::chrono::seconds first_declare_time_max{5};
 constexpr std::chrono::seconds later_declare_time_max{2};
 
@@ -162,7 +162,7 @@ asio::awaitable<void> roll_call_responder::listen() {
         co_return;
     has_unused_queue_ = false;
     has_listened_ = true;
-    co_await pause_.check(); // an announcement may have been missed until now
+    co_await pause_.check(); // a pause may have been announced while nobody listened
     pause_.set_announced(true);
     on_tried();
     while (may_listen() && !must_return()) {

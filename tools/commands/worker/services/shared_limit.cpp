@@ -84,8 +84,9 @@ void shared_limit::on_scheduled() {
     if (pool_.request_at() < wakes_at_)
         wake();
     check_.update(pool_.has_running_commands() && client_.can_verify(), clock::now());
-    if (check_.due_at() ==
-        scheduling::never) // an idle worker opens channels on its main connection
+    // While no check is due, release the channel for checks. An idle worker opens further channels
+    // on its main connection, and those must not exceed the broker's channel limit.
+    if (check_.due_at() == scheduling::never)
         release_optional_channel();
     else if (std::exchange(is_check_idle_, false))
         check_pause_.now();
@@ -140,7 +141,7 @@ void shared_limit::on_permits_lost() {
     context_.intake.call(&scheduling::scheduler::on_permits_lost);
 }
 
-// --- records of starts, which enforce a slow rate after this worker has exited
+// --- records of starts, which enforce a slow rate even after this worker has exited
 
 asio::awaitable<void> shared_limit::check_permission() {
     if (!pool_.limit().records_starts() || !client_.is_prepared())
