@@ -39,11 +39,11 @@ owned<Reply> only_reply(wire::method_list<Reply>);
 
 } // namespace detail
 
-/// The options that a `loop_client` has beside its `client_options`.
+/// The options of a `loop_client` in addition to its `client_options`.
 struct loop_options {
-    /// For a loop that does not watch `descriptor`: make it call `dispatch` soon. Only this
-    /// callback and `tls_options::configure_context` run on the client's thread. It must not block,
-    /// throw or use the client.
+    /// Set this if your event loop does not watch `descriptor`. The function must make the loop
+    /// call `dispatch` soon. It runs on the client's thread, so it must not block, throw or use the
+    /// client. The only other callback on that thread is `tls_options::configure_context`.
     std::function<void()> on_wake{};
     /// Gets each failure that has no callback of its own. If empty, these are printed to stderr.
     std::function<void(const failure&)> on_error{};
@@ -52,35 +52,38 @@ struct loop_options {
     std::function<void(const failure&)> on_closed{};
     /// The limits of `publish`, and what it does when the connection is lost.
     publisher_options publisher{};
-    /// How long `close` waits for replies after the last confirm, and `cancel` during a resource
-    /// alarm.
+    /// How long `close` waits for replies after the last confirm. It also limits how long `cancel`
+    /// waits for the broker during a resource alarm.
     std::chrono::milliseconds drain_timeout{5'000};
     /// One `dispatch` runs no more callbacks than this, but at least one.
     std::size_t dispatch_count_max = 256;
     /// One `dispatch` starts no further callback after this time.
     std::chrono::milliseconds dispatch_time_max{5};
-    /// If set, an exception from `on_delivery` goes to the log, or else to `on_error`, and its
-    /// delivery is settled as in `consumer::run`. Otherwise `dispatch` passes the exception on, and
-    /// nothing is settled.
+    /// How to settle a delivery whose `on_delivery` throws. If this is set, the delivery is settled
+    /// as in `consumer::run`, and the exception is logged, or passed to `on_error` if there is no
+    /// log. If it is not set, `dispatch` rethrows the exception, and the delivery stays unsettled.
     std::optional<taskwire::on_throw> on_throw{};
-    /// For `on_throw`; see `run_options::requeue_pause`.
+    /// The pause before `on_throw` requeues a delivery; see `run_options::requeue_pause`.
     std::chrono::milliseconds requeue_pause = run_options{}.requeue_pause;
-    /// See `run_options::attempts_max`. A limit implies `on_throw::requeue`, unless that is set.
+    /// See `run_options::attempts_max`. If you set a limit and leave `on_throw` empty,
+    /// `on_throw::requeue` applies.
     std::uint32_t attempts_max = 0;
 };
 
 /// A client for a daemon, or for a program with an event loop of its own, such as `poll`, libuv or
 /// Qt. The connection runs and recovers on the client's thread. The program's callbacks run only
-/// inside `dispatch`, which either its own loop or `run` calls.
+/// inside `dispatch`. Call `dispatch` from your event loop, or call `run`, which is such a loop.
 ///
-/// Only `run` and `run_for` wait. `request`, `consume` and `publish` take effect when there is a
-/// connection, and when all earlier calls of `request`, `consume` and `cancel` are answered. A
-/// request that unbinds, deletes or purges also waits for the outcomes of earlier messages.
+/// No call blocks, except `run`, `run_for` and the destructor. `request`, `consume` and `publish`
+/// take effect once there is a connection and the broker has answered all earlier calls of
+/// `request`, `consume` and `cancel`. A request that unbinds, deletes or purges is also held back
+/// until earlier messages have their outcomes.
 ///
 /// *Lifetimes*: arguments need to live only for the call. A callback may destroy the client.
-/// *Thread safety*: `dispatch`, `run`, `run_for` and the destructor on one thread at a time; all
-/// else from any thread. No call is for signal handlers.
-/// *Errors*: callbacks get them. In a forked child, calls throw `taskwire::error`.
+/// *Thread safety*: only one thread at a time may call `dispatch`, `run`, `run_for` or the
+/// destructor. Any thread may make the other calls. No call is safe in a signal handler.
+/// *Errors*: failures are passed to the callbacks. In a forked child, calls throw
+/// `taskwire::error`.
 class loop_client {
   public:
     /// Like `std::function`, but it also accepts a lambda that has captured a `delivery`. Your own
@@ -97,8 +100,9 @@ class loop_client {
         std::uint64_t number = 0; ///< 0: none
     };
 
-    /// A further publisher, on a channel of its own: a refusal on another one does not fail its
-    /// messages. Copies share the channel, which closes after the last copy and the last outcome.
+    /// An additional publisher with a channel of its own, so its messages do not fail when the
+    /// broker closes another publisher's channel. Copies of the handle share the channel. The
+    /// channel closes when the last copy is destroyed and all messages have their outcomes.
     class publisher {
       public:
         /// An empty handle.
@@ -181,8 +185,8 @@ class loop_client {
     /// Takes one message, to be settled by `ack`, `nack` or `reject`.
     /// *Errors*: throws `taskwire::error` without a callback.
     void request(const spec::basic::get& method, callback<const failure&, got> on_reply);
-    /// Looks up the present name of a server-named queue, which gets another on each connection.
-    /// It fails during an outage.
+    /// Looks up the current name of a server-named queue. The broker gives such a queue a new name
+    /// on each connection. The lookup fails during an outage.
     void queue_name(std::string_view declared, callback<const failure&, std::string> on_name);
     /// Looks up the product, version and capabilities of the broker. It fails without a
     /// connection, so call it from `on_connected` or after a reply.
@@ -215,25 +219,28 @@ class loop_client {
     /// be settled after its end. During an outage it ends at once, and during a resource alarm
     /// after `drain_timeout`.
     void cancel(consumer_id consumer);
-    /// Like `consumer::pause`. Deliveries that the broker has already sent still arrive. Without
-    /// `on_done`, the refusal for an auto-delete queue goes to `on_error`.
+    /// Like `consumer::pause`. Deliveries that the broker has already sent still arrive. The
+    /// consumer of an auto-delete queue cannot be paused; without `on_done`, that failure goes to
+    /// `on_error`.
     void pause(consumer_id consumer, callback<const failure&> on_done = {});
     /// Like `consumer::resume`.
     void resume(consumer_id consumer, callback<const failure&> on_done = {});
     /// Like `consumer::set_prefetch`.
     void set_prefetch(consumer_id consumer, std::uint16_t count,
                       callback<const failure&> on_done = {});
-    /// Like `consumer::consumer_tag`. It takes its turn like `pause`, so it can follow `consume`.
+    /// Like `consumer::consumer_tag`. It runs after the earlier calls, as `pause` does, so you can
+    /// call it right after `consume`.
     void consumer_tag(consumer_id consumer, callback<const failure&, std::string> on_tag);
 
     /// Acknowledges a delivery. All calls that settle a delivery ignore one that is already
-    /// settled, or that the broker has taken back. The delivery of another client is reported to
-    /// `on_error`.
+    /// settled, or that the broker has taken back. An attempt to settle another client's delivery
+    /// is reported to `on_error`.
     void ack(delivery_id message);
-    /// Also acknowledges all earlier deliveries of the same consumer, except those that
+    /// Acknowledges a delivery and all earlier deliveries of the same consumer, except those that
     /// `loop_options::on_throw` is about to requeue.
     void ack_up_to(delivery_id message);
-    /// Returns a delivery to its queue, or else discards or dead-letters it.
+    /// With `requeue`, returns a delivery to its queue. Otherwise the broker discards or
+    /// dead-letters the message.
     void nack(delivery_id message, bool requeue);
     /// Like `nack`, for the same deliveries as `ack_up_to`. Do not requeue a failed batch at once:
     /// that can use up RabbitMQ 4's delivery limit within seconds, and the messages then leave
@@ -254,8 +261,8 @@ class loop_client {
     [[nodiscard]] bool is_blocked() const;
 
     /// Stops deliveries at once, waits for confirms (see `connect_options::flush_timeout`) and up
-    /// to `drain_timeout` for replies, closes the connection, and then calls `on_closed`. Meanwhile
-    /// deliveries can be settled; other calls fail.
+    /// to `drain_timeout` for replies, closes the connection, and then calls `on_closed`. While the
+    /// client is closing, you can still settle deliveries, but other calls fail.
     void close();
     /// True once `dispatch` has reported the client's end: see `loop_options::on_closed`.
     [[nodiscard]] bool is_closed() const;

@@ -25,12 +25,12 @@ class message_properties {
     /// Copies the properties of a delivery exactly. To publish it again, use `for_forwarding`.
     explicit message_properties(const delivery& message)
         : message_properties(message.properties()) {}
-    /// The properties of a delivery without what applies only to its way here: the further routing
-    /// keys in `CC`, its queue's counters and offset, its publisher's sequence number, and
-    /// `user_id`.
+    /// The properties of a delivery, ready to be published again. It omits what applied only to the
+    /// original message: the headers `CC` and `BCC`, the queue's delivery counts, the stream
+    /// offset, the publisher's sequence number, and `user_id`.
     [[nodiscard]] static message_properties for_forwarding(const delivery& message);
 
-    /// A copy.
+    /// Converts to the type that `publish` takes, by copying.
     operator spec::basic::properties() const;
 
     /// Compares all properties.

@@ -32,10 +32,12 @@ void report_observer_exception();
 } // namespace detail
 
 /// A function that gets the result of one publish or one handler call, exactly once. It may be
-/// move-only, and own a span. It needs no allocation if it captures only a pointer or a time point.
+/// move-only, so it can own a tracing span. It needs no allocation if it captures only a pointer or
+/// a time point.
 ///
-/// If an observation is destroyed before `end`, its function gets `std::errc::operation_canceled`:
-/// in an outcome that is `unknown`, or as a `taskwire::error`.
+/// If an observation is destroyed before `end` is called, its function gets the error
+/// `std::errc::operation_canceled`. For a publish, the error comes in an outcome with the status
+/// `unknown`. For a handler call, it comes as a `taskwire::error`.
 template <class Result>
 class observation {
   public:
@@ -53,7 +55,7 @@ class observation {
     observation(observation&& other) noexcept : call_(other.call_), place_(other.place_) {
         other.call_ = nullptr;
     }
-    /// Abandons the present function, if it is not called yet.
+    /// If the current function has not been called yet, it gets `std::errc::operation_canceled`.
     observation& operator=(observation other) noexcept {
         std::swap(call_, other.call_);
         std::swap(place_, other.place_);
@@ -117,14 +119,14 @@ class observed_publish {
     const spec::basic::publish& method() const { return method_; }
     /// The program's properties, with the headers that were added so far.
     const spec::basic::properties& properties() const { return changed_ ? *changed_ : properties_; }
-    /// Empty if it has none. `add_header` and `set_header` invalidate this view.
+    /// The headers, if any. `add_header` and `set_header` invalidate this view.
     table_view headers() const { return properties().headers.value_or(table_view{}); }
     /// The body.
     std::string_view body() const { return body_; }
 
     /// Adds a header, unless the message has one of that name.
     void add_header(std::string_view name, const table_value& value);
-    /// Adds a header in place of all that have this name.
+    /// Sets a header, and removes all other headers of that name.
     void set_header(std::string_view name, const table_value& value);
     /// True if a header was added.
     bool is_changed() const { return changed_ != nullptr; }
@@ -143,8 +145,9 @@ class observed_publish {
 /// *Lifetimes*: its views live only for the call of `observer::on_handler`.
 struct observed_handler {
     std::span<const delivery> deliveries; ///< one, unless the handler takes batches
-    std::string_view queue;               ///< its name when the handler was installed
-    /// Other work can run on this thread before the handler ends, so set no thread-local state.
+    std::string_view queue;               ///< the queue's name when the handler was installed
+    /// If true, other work can run on this thread before the handler ends, so the observer must not
+    /// set thread-local state.
     bool is_coroutine = false;
 };
 
@@ -156,14 +159,17 @@ struct observed_handler {
 /// *Errors*: an exception is printed to stderr and changes nothing else. If `on_publish` throws,
 /// the message is published without the added headers.
 struct observer {
-    /// Runs inside the program's call of a publisher, channel, RPC client or work queue, and not
-    /// again when a reconnect repeats the message. The outcome can come on another thread.
+    /// Runs inside the program's call that publishes through a publisher, channel, RPC client or
+    /// work queue. It does not run again when the message is resent after a reconnect. The outcome
+    /// can arrive on another thread.
     ///
-    /// The outcome of an RPC request is `confirmed` when its reply arrives. That of a channel's
-    /// message is `unknown`, without a code, when it is queued for writing.
+    /// An RPC request gets the outcome `confirmed` when its reply arrives. A message on a plain
+    /// channel has no confirm, so it gets the outcome `unknown`, without an error code, as soon as
+    /// it is queued for writing.
     std::function<publish_observation(observed_publish&)> on_publish{};
     /// Runs just before each call of a handler of `run` or of a `loop_client`, on that handler's
-    /// thread or executor. The result comes there too, before `run` settles the delivery.
+    /// thread or executor. The returned observation gets the result on the same thread or executor,
+    /// before `run` settles the delivery.
     std::function<handler_observation(const observed_handler&)> on_handler{};
 };
 

@@ -20,7 +20,8 @@ concept printable_fields =
     std::derived_from<Fields, field_value> || std::same_as<Fields, spec::basic::properties> ||
     std::same_as<Fields, message_properties>;
 
-/// Tables and properties convert to this, so that a program's own overloads win: see `enum_name`.
+/// Tables and properties convert to this class for printing. Because of that conversion, a
+/// program's own overloads are always the better match; see `enum_name`.
 class printed_fields {
   public:
     template <printable_fields Fields>
@@ -38,10 +39,10 @@ class printed_fields {
 
 } // namespace detail
 
-/// A table, one of its values, or the properties that are set, in one line: `{type: "order",
-/// headers: {hops: 2}}`. The line is for people, and safe for a log: control characters and invalid
-/// UTF-8 become `?`. It is a template so that a program's overload for a view still wins for a
-/// `table`.
+/// Formats a table, one of its values, or the properties that are set, as one line: `{type:
+/// "order", headers: {hops: 2}}`. The line is for people, and safe for a log: control characters
+/// and invalid UTF-8 become `?`. This function is a template, so that a program's own overload for
+/// `table_view` is preferred even if the argument is a `table`.
 template <class = void>
 std::string to_string(const detail::printed_fields& fields) {
     return fields.text();

@@ -13,8 +13,8 @@
 namespace taskwire {
 namespace detail {
 
-/// A string, a literal or a range of bytes. To convert to a string is not enough: a JSON value
-/// does, and then throws.
+/// A string, a literal or a range of bytes. Other types that convert to a string are excluded: a
+/// JSON value has such a conversion, but it throws unless the value is a string.
 template <class Body>
 concept text_or_bytes = std::derived_from<std::remove_cvref_t<Body>, std::string> ||
                         std::derived_from<std::remove_cvref_t<Body>, std::string_view> ||
@@ -39,7 +39,8 @@ class response_body : public std::string {
     response_body(const char* text, std::size_t size) : std::string(text, size) {}
 };
 
-/// What a handler returns to answer a request. A string will do for a body alone.
+/// What a handler returns to answer a request. If the reply needs only a body, the handler can
+/// return a string instead.
 struct response {
     response_body body{};       ///< text or bytes
     std::string content_type{}; ///< empty: none

@@ -17,17 +17,19 @@ namespace taskwire {
 
 /// The options of a `work_queue`.
 struct work_queue_options {
-    /// Creates the queue and its failed queue if the queue is missing.
+    /// If the work queue is missing, creates it and its failed queue.
     bool create = false;
     queue_type type = queue_type::quorum; ///< the type of a queue that `create` creates
     /// The timeout of `open`, and of each task that has no timeout of its own.
     std::chrono::milliseconds timeout{30'000};
-    /// The limit on submits and calls in flight; a further one fails with errc::window_full. The
-    /// blocking API waits for room instead.
+    /// The maximum number of submits and calls in flight. One more fails with errc::window_full,
+    /// except in the blocking API, which waits for room.
     std::size_t task_count_max = 100'000;
-    /// Like `task_count_max`, for the total size of unconfirmed bodies. One body may have any size.
+    /// Like `task_count_max`, for the total size of unconfirmed bodies. A single body may exceed
+    /// this limit if no other is unconfirmed.
     std::size_t unconfirmed_bytes_max = std::size_t{64} << 20U;
-    /// With `quorum`, results keep arriving while a node is down, but the broker has more work.
+    /// The type of the queue that receives the results of calls. With `quorum`, results keep
+    /// arriving while a node is down, but the broker has more work.
     queue_type reply_queue_type = queue_type::classic;
 };
 
@@ -37,14 +39,16 @@ struct task_options {
     /// The earliest start: a time after publishing, or a point in time.
     std::optional<std::chrono::milliseconds> delay{};
     std::optional<std::chrono::system_clock::time_point> at{};
-    /// A task that no worker has taken by then goes to the failed queue. Not for a delayed task.
+    /// If no worker has taken the task within this time, it goes to the failed queue. A delayed
+    /// task cannot have a `ttl`.
     std::optional<std::chrono::milliseconds> ttl{};
     std::optional<std::uint8_t> priority{};
     shared_string type{};
     shared_string content_type{};
     shared_table headers{};
     /// How long `submit` waits for the confirm, or `call` for the result, including outages. The
-    /// default is `work_queue_options::timeout`, to which a call adds its task's delay.
+    /// default is `work_queue_options::timeout`; for `call`, the task's delay is added to that
+    /// default.
     std::optional<std::chrono::milliseconds> timeout{};
 };
 
@@ -69,7 +73,7 @@ class task_result {
     /// The number of the last attempt, from 1; 0 if the reply does not have it.
     int attempt() const { return attempt_; }
 
-    /// A temporary result returns strings of their own.
+    /// On a temporary result, these accessors return by value, so that no reference dangles.
     std::string id() && { return std::move(id_); }
     std::string output() && { return std::move(output_); }
     std::string error() && { return std::move(error_); }

@@ -66,13 +66,14 @@ class broker {
     broker(const broker&) = delete;
     /// Assignment is not possible either.
     broker& operator=(const broker&) = delete;
-    /// Does `shut_down`. If a missing feature is still unreported, prints it and makes the
-    /// process fail when it exits. See also `on_missing_feature`.
+    /// Calls `shut_down`. If a client has used a feature that the test broker lacks, and no call
+    /// has reported that yet, the destructor prints the feature's name and makes the process fail
+    /// when it exits. See also `on_missing_feature`.
     ~broker();
 
-    /// Options for any client: they lead to this broker, and reconnect within milliseconds.
-    /// `merge_acks` is off, so that the frames do not depend on timing. So is
-    /// `postpone_early_tasks`, because `advance_time` does not move a client's clock.
+    /// Options with which any client connects to this broker, and reconnects within milliseconds.
+    /// `merge_acks` is off, so that the frames do not depend on timing. `postpone_early_tasks` is
+    /// off too, because `advance_time` does not move a client's clock.
     [[nodiscard]] client_options options() const;
     /// Throws, once, if a client has used a feature that is not implemented. All calls that fill,
     /// inspect, wait for or disturb the broker check this first.
@@ -145,17 +146,19 @@ class broker {
     void start();
     /// Does `stop` and `start`.
     void restart();
-    /// Stops for good. Clients give up after a second, and `verify` throws from now on.
+    /// Stops the broker permanently. Clients give up after a second, and `verify` throws from now
+    /// on.
     void shut_down();
 
-    /// Adds a point in your own code to a `sweep`, for example in a fake database. It throws
-    /// `crash` in the run for that point.
+    /// Marks a place in your own code, for example in a fake database, at which a `sweep` simulates
+    /// a crash. In the sweep's run for this point, the call throws `crash`.
     void crash_point(std::string_view name);
-    /// Calls `program`. If that throws after the fault of a `sweep`, calls it once more, as a
-    /// service manager restarts a process. A `broker_error` fails the test, so it is rethrown.
+    /// Calls `program`. If the program throws after a `sweep` has injected its fault, calls it once
+    /// more, as a service manager restarts a process. A `broker_error` fails the test, so it is
+    /// rethrown.
     void supervise(const std::function<void()>& program);
-    /// The points passed so far, such as "before receiving basic.ack #2", grouped by kind. They
-    /// exclude the points that `sweep_options` adds.
+    /// The fault-injection points that the test has passed so far, such as "before receiving
+    /// basic.ack #2", grouped by kind. The list excludes the points that `sweep_options` adds.
     [[nodiscard]] std::vector<std::string> points() const;
     /// Injects the fault of this point when it is reached. `sweep` calls this.
     void fail_at(std::string_view point);
@@ -174,9 +177,11 @@ using scenario = std::function<bool(broker&)>;
 
 /// The faults that a `sweep` injects in addition to lost connections and crashes.
 struct sweep_options {
-    /// Discards and nacks each message that is published with confirms: "nack of basic.publish #1".
+    /// Adds a run for each message that is published with confirms, in which the broker discards
+    /// and nacks that message. Such a point is named like "nack of basic.publish #1".
     bool nacks = false;
-    /// Restarts the broker wherever a connection can be lost: "restart after sending basic.ack #1".
+    /// Adds a run with a broker restart for each point at which a connection can be lost. Such a
+    /// point is named like "restart after sending basic.ack #1".
     bool restarts = false;
 };
 
@@ -190,7 +195,8 @@ struct [[nodiscard]] sweep_result {
 
     std::size_t runs = 0;             ///< how often the scenario was called
     std::vector<failed_run> failures; ///< in the order of the runs
-    /// Points that did not occur again in their own run, because the timing was different.
+    /// The points whose fault was never injected, because their run had a different timing and did
+    /// not reach them.
     std::vector<std::string> unreached;
 
     /// True if no run has failed.
@@ -200,12 +206,13 @@ struct [[nodiscard]] sweep_result {
 /// Prints the number of runs, and a line for each failure.
 std::ostream& operator<<(std::ostream& stream, const sweep_result& result);
 
-/// Runs a scenario without a fault. If that passes, runs it again for each of that run's points,
-/// and loses the connection there: before the broker receives a method, and before and after it
-/// sends one. A run fails after `run_timeout`, and `broker::shut_down` then ends its waits.
+/// Runs a scenario without a fault, and records the fault-injection points that it passes. If that
+/// run succeeds, the scenario runs once more for each point, and the connection is lost at that
+/// point. There is a point before the broker receives a method, and one before and one after it
+/// sends a method. A run fails after `run_timeout`, and `broker::shut_down` then ends its waits.
 sweep_result sweep(const scenario& test,
                    std::chrono::milliseconds run_timeout = std::chrono::seconds{10});
-/// The same with further faults, one in each run.
+/// The same with the additional faults of `options`. Each run still has only one fault.
 sweep_result sweep(const sweep_options& options, const scenario& test,
                    std::chrono::milliseconds run_timeout = std::chrono::seconds{10});
 /// Repeats one run of any sweep. It also fails if the scenario does not reach the point.

@@ -9,26 +9,26 @@
 
 namespace taskwire {
 
-/// What ends a wait early: a duration of any unit, a time point of any clock, a `std::stop_token`,
-/// or a time and a token, as in `{5s, token}`. Without a time, the call's default timeout applies.
-/// The largest duration or time point means no limit.
+/// Limits how long a call waits. It can be a duration of any unit, a time point of any clock, a
+/// `std::stop_token`, or a time and a token, as in `{5s, token}`. Without a time, the call's
+/// default timeout applies. The largest duration or time point means no limit.
 class wait_limit {
   public:
     /// The call's default timeout.
     wait_limit() = default;
-    /// The same.
+    /// The call's default timeout.
     wait_limit(std::nullopt_t /*none*/) {}
-    /// The default timeout, or a stop.
+    /// The call's default timeout. The wait also ends when a stop is requested on the token.
     wait_limit(std::stop_token token) : token_(std::move(token)) {}
     /// A time from the start of the call, rounded up to a millisecond.
     template <class Rep, class Period>
     wait_limit(std::chrono::duration<Rep, Period> time, std::stop_token token = {})
         : time_(time == time.max() ? no_limit : round_up(time)), token_(std::move(token)) {}
-    /// A time, or else the default timeout.
+    /// The given time, or the call's default timeout if `time` is empty.
     template <class Rep, class Period>
     wait_limit(std::optional<std::chrono::duration<Rep, Period>> time)
         : time_(time ? wait_limit{*time}.time_ : std::nullopt) {}
-    /// A deadline, which several calls can share. Setting the clock afterwards does not move it.
+    /// A deadline, which several calls can share. A later change of the clock does not affect it.
     template <class Clock, class Duration>
     wait_limit(std::chrono::time_point<Clock, Duration> deadline, std::stop_token token = {})
         : wait_limit(deadline == deadline.max()
@@ -40,7 +40,7 @@ class wait_limit {
             start_ = time_point::clock::now();
     }
 
-    /// The time that a call has if it starts now; empty for its default timeout.
+    /// How long a call that starts now may wait. Empty if the call's default timeout applies.
     std::optional<std::chrono::milliseconds> time_left() const {
         if (start_ == never || !time_)
             return time_;
@@ -53,7 +53,7 @@ class wait_limit {
     static constexpr auto no_limit = std::chrono::milliseconds::max();
 
   private:
-    /// No conversion to it can overflow.
+    /// A floating-point duration, so that converting any other duration to it cannot overflow.
     using real_milliseconds = std::chrono::duration<double, std::milli>;
 
     static std::chrono::milliseconds round_up(real_milliseconds time) {
@@ -63,7 +63,7 @@ class wait_limit {
     }
 
     std::optional<std::chrono::milliseconds> time_;
-    time_point start_ = never; ///< of `time_`; `never` if that starts with each call
+    time_point start_ = never; ///< when `time_` began to run; `never` if it starts with each call
     std::stop_token token_;
 };
 

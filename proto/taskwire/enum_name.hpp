@@ -39,7 +39,8 @@ class enum_name {
 };
 
 /// Formats the `text()` of a class like `enum_name` as a string. The formatters that derive from it
-/// are partial specialisations, so that a program's own for one type wins.
+/// are partial specialisations, so a program can still write its own formatter for one of these
+/// types.
 template <class Printed>
 struct text_formatter : std::formatter<std::string_view> {
     template <class Context>
@@ -50,8 +51,8 @@ struct text_formatter : std::formatter<std::string_view> {
 
 } // namespace detail
 
-/// The name of an enumerator of any of taskwire's enumerations, such as "stale".
-/// It is a template so that a program's `to_string(std::error_code)` still wins for an `errc`.
+/// The name of an enumerator of any of taskwire's enumerations, such as "stale". This function is a
+/// template, so that a program's own `to_string(std::error_code)` is preferred for an `errc`.
 template <class = void>
 std::string_view to_string(detail::enum_name value) {
     return value.text();

@@ -21,7 +21,8 @@ namespace detail {
 
 struct no_conversion {};
 
-/// Milliseconds in digits, rounded up. RabbitMQ refuses a negative number.
+/// Converts a duration to milliseconds in digits, rounded up. A negative duration becomes 0,
+/// because RabbitMQ refuses a negative number.
 struct expiration_conversion {
     template <class Rep, class Period>
     static std::string convert(std::chrono::duration<Rep, Period> time) {
@@ -46,7 +47,8 @@ class optional_property : public std::optional<Value> {
 
   public:
     using base::base;
-    /// An absent property. The body keeps `{}` from clearing the memory of the value.
+    /// An absent property. With `= default`, initializing with `{}` would needlessly zero the
+    /// storage of the value.
     constexpr optional_property() {} // NOLINT(modernize-use-equals-default)
     /// From a plain `std::optional`.
     constexpr optional_property(base value) : base(std::move(value)) {}
@@ -78,7 +80,8 @@ class optional_property : public std::optional<Value> {
             return base::value_or(std::forward<Fallback>(fallback));
     }
 
-    /// Itself if it has a value, or else the result of the function, which may be a property.
+    /// Returns this property if it has a value, and otherwise the result of the function. The
+    /// function may return a property too.
     template <std::invocable Function>
     constexpr optional_property or_else(Function&& function) const {
         return *this ? *this : optional_property(std::forward<Function>(function)());
@@ -92,8 +95,8 @@ class optional_property : public std::optional<Value> {
         (std::is_lvalue_reference_v<Fallback> || std::is_pointer_v<Fallback>);
 };
 
-/// Compares like `std::optional`. Its own operators would take the derived class for a value, and
-/// so find two absent properties different.
+/// Compares like `std::optional`. The operators of `std::optional` would treat this derived class
+/// as a plain value, and so find two absent properties different.
 template <class Value, class Conversion, class Other>
 constexpr bool operator==(const optional_property<Value, Conversion>& left,
                           const std::optional<Other>& right) {
@@ -119,7 +122,8 @@ constexpr auto operator<=>(const optional_property<Value, Conversion>& left,
 }
 
 /// @cond
-// With the optional on the left, GCC prefers its operators to the reversed ones above.
+// If the `std::optional` is on the left, GCC prefers the standard operators to the reversed forms
+// of the operators above. So that order needs overloads of its own.
 template <class Other, class Value, class Conversion>
 constexpr bool operator==(const std::optional<Other>& left,
                           const optional_property<Value, Conversion>& right) {
@@ -166,7 +170,8 @@ class delivery_mode_value {
     template <class Number>
         requires std::is_integral_v<Number> || std::is_enum_v<Number>
     constexpr delivery_mode_value(Number mode) : mode_(static_cast<std::uint8_t>(mode)) {
-        // An assertion, because `std::optional` would work around a deleted assignment.
+        // This is a static_assert and not a deleted overload, because `std::optional` would find
+        // another way to assign a `bool`.
         static_assert(!std::same_as<Number, bool>,
                       "delivery_mode is not a flag; use taskwire::delivery_mode::persistent or "
                       "taskwire::delivery_mode::transient");

@@ -7,10 +7,11 @@
 
 namespace taskwire::detail {
 
-/// Keeps a copy of some bytes alive, or nothing. Its own copies share them, so a view of the bytes
-/// stays valid through any copy or move.
+/// Owns a reference-counted copy of some bytes, or nothing. Copies of this object share the bytes,
+/// so a view of the bytes stays valid when the object is copied or moved.
 ///
-/// *Thread safety*: like `std::shared_ptr`, which a constant expression cannot have.
+/// *Thread safety*: like `std::shared_ptr`. That class is not used here, because it cannot appear
+/// in a constant expression.
 class shared_bytes {
   public:
     constexpr shared_bytes() = default;
@@ -20,8 +21,8 @@ class shared_bytes {
     }
     constexpr shared_bytes(shared_bytes&& other) noexcept
         : block_(std::exchange(other.block_, nullptr)) {}
-    /// It keeps its bytes if `other` has none, because the view that is assigned with `other` may
-    /// be a part of them.
+    /// If `other` owns nothing, this object keeps its bytes. The view that is assigned together
+    /// with `other` may point into them, as in `text = std::string_view{text}.substr(1)`.
     constexpr shared_bytes& operator=(shared_bytes other) noexcept {
         if (other.block_ != nullptr)
             std::swap(block_, other.block_);
@@ -32,7 +33,7 @@ class shared_bytes {
             release(block_);
     }
 
-    /// Returns the copy, which a NUL follows. Call it at most once.
+    /// Copies `bytes`, and returns a view of the NUL-terminated copy. Call it at most once.
     std::string_view keep(std::string_view bytes);
 
   private:

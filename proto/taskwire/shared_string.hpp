@@ -25,7 +25,7 @@ constexpr std::string_view text_of(Text&& text) {
     }
 }
 
-/// C++ gives a literal the type of any other array of `const char`.
+/// A string literal. C++ cannot tell it from any other array of `const char`, so those match too.
 template <class Text>
 concept literal = std::is_bounded_array_v<std::remove_reference_t<Text>> &&
                   std::is_const_v<std::remove_reference_t<Text>>;
@@ -63,7 +63,8 @@ class shared_string : public std::string_view {
         keep_copy();
     }
 
-    /// A copy. It also keeps `?:` from turning a `std::string` into a temporary `shared_string`.
+    /// Converts by copying. This operator also keeps `condition ? shared : text` from turning a
+    /// `std::string` into a temporary `shared_string`.
     operator std::string() const { return {data(), size()}; }
 
     /// A part of it, which shares its bytes.
@@ -74,7 +75,7 @@ class shared_string : public std::string_view {
     }
 
   private:
-    /// The text of a constant has static storage.
+    /// During constant evaluation the text has static storage, so it needs no copy.
     constexpr void keep_copy() {
         if !consteval {
             static_cast<view_type&>(*this) = owner_.keep(*this);

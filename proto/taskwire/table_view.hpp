@@ -152,7 +152,7 @@ class TASKWIRE_VIEW table_view {
     using iterator = detail::field_iterator<true>;
 
     table_view() = default;
-    /// Does not compile.
+    /// Assigning a temporary `table` does not compile, because the view would dangle.
     template <std::same_as<table> Table>
     table_view& operator=(const Table&& /*temporary*/) {
         static_assert(std::is_void_v<Table>,

@@ -2,8 +2,9 @@
 
 // Every header includes this one before it uses C++23, and the build scripts preprocess it.
 //
-// A compiler goes on after an #error, and would bury it under hundreds of others. It stops at a
-// missing file, so one follows each #error.
+// A compiler continues after an #error, and would bury the message under hundreds of other errors.
+// It does stop at a missing file, so each #error is followed by the #include of a file that does
+// not exist.
 
 #include <version>
 
