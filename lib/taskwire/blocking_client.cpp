@@ -60,8 +60,9 @@ struct client::state : detail::blocking_owner, std::enable_shared_from_this<stat
     }
     client_core& core() const { return *held.core(); }
 
-    /// The client core closes only after its publishers and consumers have closed, unless it has
-    /// messages to flush. Returns the time at which its last flush has ended.
+    /// Releases the client core, and waits until it has closed. The core normally closes only after
+    /// its publishers and consumers. If it has messages to flush, its close starts at once. Returns
+    /// the time at which the last flush has ended.
     time_point close() {
         const shared_loop::visit locked{context->loop};
         if (!held)
@@ -77,7 +78,7 @@ struct client::state : detail::blocking_owner, std::enable_shared_from_this<stat
                 is_closed = true;
         });
         if (closing->flush(detail::flush_scope::all, {}))
-            closing->release({}); // a work queue with tasks would hold the client
+            closing->release({}); // else a work queue with tasks would keep the client open
         const auto& records = closing->queue().records();
         detail::wait_past_flush(waiting, records, context->call_timeout, is_closed);
         return records.flushed_at;
@@ -112,7 +113,7 @@ struct client::state : detail::blocking_owner, std::enable_shared_from_this<stat
             ticket.redeem();
         };
         if (core().flush(detail::flush_scope::unattended, on_flushed))
-            waiting.until(never, /*is_stoppable=*/false); // the flush has the deadline
+            waiting.until(never, /*is_stoppable=*/false); // the flush has its own time limit
         return detail::now() - start;
     }
 
@@ -121,7 +122,7 @@ struct client::state : detail::blocking_owner, std::enable_shared_from_this<stat
         if (const auto copies = core().queue().records().copies.lock()) {
             const shared_loop::wait waiting{context->loop};
             copies->flush([ticket = waiting.get_ticket()] { ticket.redeem(); });
-            waiting.until(never, /*is_stoppable=*/false); // the flush has the deadline
+            waiting.until(never, /*is_stoppable=*/false); // the flush has its own time limit
         }
         return detail::now() - start;
     }
@@ -171,7 +172,7 @@ struct client::state : detail::blocking_owner, std::enable_shared_from_this<stat
                             opened = detail::handle{finish(core), self->held.guard()};
                         });
         } catch (const error&) {
-            if (!opened) // else the timeout has only ended a consumer's wait for copies
+            if (!opened) // else the consumer is open; only its wait for copies timed out
                 throw;
         }
         return make_blocking_state<Member>(std::move(self), std::move(opened));

@@ -8,7 +8,7 @@
 namespace taskwire::blocking {
 namespace {
 
-/// An outage makes the broker deliver the request again, so its reply is sent only once.
+/// A reply is not published again after an outage, because the broker then redelivers the request.
 constexpr publisher_options reply_publishing{.confirm_timeout = std::chrono::seconds{30},
                                              .on_loss = on_loss::report,
                                              .report_unread_failures = false};

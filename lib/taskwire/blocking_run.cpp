@@ -59,7 +59,7 @@ class consumer::runner {
         if (shared().context->origin.is_inherited())
             return;
         const settling_lock locked{source_};
-        if (is_calling_) { // `pthread_cancel`, or the exception of a reply
+        if (is_calling_) { // `pthread_cancel`, or sending the reply has thrown
             driver().on_abandoned(call_.batch);
             driver().release();
         }
@@ -97,8 +97,9 @@ class consumer::runner {
     detail::handler_driver& driver() const { return *shared().handlers; }
     bool is_stopped() const { return shared().context->loop.is_stopped(); }
 
-    /// A token does not stop the machine, which goes on for other threads and for a later `run`.
-    /// Like a stop of the client, it leaves the handler one last batch. Needs the lock.
+    /// True if this thread should make another call although its token has stopped. A token does
+    /// not stop the handler_machine, which other threads and a later `run` still use. As after a
+    /// stop of the client, a batch handler gets one last batch. Needs the lock.
     bool continues_after_token() {
         if (shared().ignores_stop())
             return true;
@@ -132,7 +133,8 @@ class consumer::runner {
         throw error{driver().with_remedy(core().ended())};
     }
 
-    /// `pthread_cancel` unwinds with an exception that has no `exception_ptr`, and that must go on.
+    /// `pthread_cancel` unwinds with an exception that has no `exception_ptr`. That exception must
+    /// be rethrown.
     std::exception_ptr call_handler(response& answer) const {
         const detail::delivery_span batch{call_.batch};
         try {
@@ -172,9 +174,10 @@ class consumer::runner {
                              "queue " + core().queue_name());
     }
 
-    /// A confirm of a direct reply would only show that the broker has not refused it. If it does
-    /// refuse, it closes the channel before the acknowledgement, and the redelivered request gets
-    /// a reply with a confirm. Returns false if nothing was sent.
+    /// Sends a direct reply without a confirm, which would only show that the broker has not
+    /// refused the reply. If the broker does refuse it, the channel closes before the
+    /// acknowledgement is processed. The request is then redelivered, and its next reply is sent
+    /// with a confirm. Returns false if nothing was sent.
     bool reply_without_confirm(response& answer) {
         const delivery& request = call_.batch.front();
         settling_lock locked{source_};
@@ -190,15 +193,17 @@ class consumer::runner {
         return true;
     }
 
-    /// The token has ended a call inside the handler, so the message is not at fault.
+    /// The handler has thrown because the token stopped one of its calls. The message is not at
+    /// fault, so this does not count as a failure.
     void on_interrupted() {
         const settling_lock locked{source_};
         driver().machine().on_unstarted(std::move(call_));
         end_call();
     }
 
-    /// The machine may have to learn from the broker whether the queue is a stream. A stop does not
-    /// end that wait, because a close could then overtake the reject.
+    /// Before it settles the delivery, the machine may have to ask the broker whether the queue is
+    /// a stream. A stop does not end the wait for that answer, because a close could then overtake
+    /// the reject.
     void on_threw(const std::exception_ptr& thrown) {
         std::string unlogged_line;
         {

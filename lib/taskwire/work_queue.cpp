@@ -13,7 +13,7 @@ struct blocking_task {
         if (has_ended)
             return;
         core->cancel(operation);
-        // The blocking API cannot name Asio's code.
+        // Replace Asio's operation_aborted, which users of the blocking API cannot name.
         fault = failure_with(make_error_code(std::errc::operation_canceled), reason_of(fault).text);
     }
 
@@ -31,13 +31,13 @@ struct blocking_task {
 namespace taskwire::blocking {
 namespace {
 
-/// The core enforces a task's timeout, because it can report whether the task was submitted. So the
-/// waits of a call have only its token.
+/// The core enforces a task's timeout, because only the core can report whether the task was
+/// submitted. So the blocking waits have no time limit, and keep only the stop token.
 wait_limit token_of(const wait_limit& limit) {
     return {wait_limit::no_limit, limit.token()};
 }
 
-/// Waits until a task has ended. A stop ends it.
+/// Waits until a task has ended. A stop request on the token cancels the task's operation.
 template <class Result>
 Result finish(const pending<Result>& task, const wait_limit& limit) {
     if (limit.token().stop_possible() && !task.wait_for(token_of(limit)))

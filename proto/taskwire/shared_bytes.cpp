@@ -10,7 +10,7 @@
 
 namespace taskwire::detail {
 
-/// The bytes follow it in the same allocation.
+/// The header of an allocation. The bytes follow it directly.
 struct shared_bytes::block {
     /// The smallest capacity. It suits names and ids, such as a UUID or a SHA-256 in digits.
     static constexpr std::size_t small_capacity = 72;
@@ -26,7 +26,8 @@ struct shared_bytes::block {
 };
 
 /// A few small blocks for each thread, so that publishing with a name and an id allocates nothing.
-/// It has no destructor, because strings may be released after those of the thread have run.
+/// The class has no destructor, because strings may still be released after the thread's
+/// thread_local destructors have run.
 class shared_bytes::spare_blocks {
   public:
     static spare_blocks& of_this_thread() {

@@ -7,8 +7,9 @@ __asan_address_is_poisoned(const volatile void*); // NOLINT(bugprone-reserved-id
 
 namespace taskwire::proto {
 
-/// Reusing memory would hide a program's dangling views from this sanitizer. A weak symbol also
-/// finds the sanitizer of a program whose library was built without it.
+/// True if the process runs under AddressSanitizer. Callers then do not reuse memory, because that
+/// would hide a program's dangling views from the sanitizer. The weak symbol detects the sanitizer
+/// even if only the program was built with it, and the library was not.
 inline bool has_address_sanitizer() {
 #if defined(__ELF__)
     return &__asan_address_is_poisoned != nullptr;

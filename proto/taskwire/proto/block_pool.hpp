@@ -15,8 +15,8 @@ namespace taskwire::proto {
 /// An allocator often returns a large block to the kernel, and the page faults of the next block
 /// cost more than receiving its body. So the pool keeps blocks while there is demand for them. Its
 /// owner calls `trim` at intervals while `is_active`.
-/// *Thread safety*: any thread. No call waits: while another thread is using the pool, it acts as
-/// if there were none. So it is also safe in a forked child.
+/// *Thread safety*: any thread. No call blocks: if another thread is using the pool, the call
+/// behaves as if there were no pool. So the pool is also safe in a forked child.
 class block_pool {
   public:
     /// Smaller blocks are left to the allocator. Units: bytes.

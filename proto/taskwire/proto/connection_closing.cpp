@@ -37,10 +37,11 @@ bool connection::needs_commit_wait(channel_id where, time_point now) const {
            now < target->quiet_at(now);
 }
 
-/// The rejections count as failures, as the close would. The one basic.nack behind them does not,
-/// and with tag 0 it includes the deliveries that are still on their way. A consumer whose
-/// consume-ok is due gets its cancel and another nack only then: an earlier cancel can crash the
-/// broker's channel.
+/// Requeues the unseen deliveries without costing them an attempt. The deliveries that the program
+/// has seen get a basic.reject first, which counts as a failure, as the close would. The single
+/// basic.nack that follows does not count, and with tag 0 it includes the deliveries that are still
+/// in flight. A consumer whose consume-ok is outstanding is cancelled, with another nack, only when
+/// that reply arrives: an earlier cancel can crash the broker's channel.
 /// *Source*: RabbitMQ 4.3, rabbit_channel.erl, basic.nack, basic.reject and cancel_consumer.
 void connection::requeue_unseen(channel_id where, std::uint64_t last_seen_tag, bool may_cancel,
                                 time_point now) {
@@ -56,14 +57,15 @@ void connection::requeue_unseen(channel_id where, std::uint64_t last_seen_tag, b
         return;
     const bool is_active = now < target->quiet_at(now);
     const auto unsettled_count = target->unacknowledged.outstanding();
-    // A delivery that only may be on its way is not worth the commit_wait after many rejections.
+    // Rejecting `forwarded_max` or more deliveries would make a commit_wait necessary. That is not
+    // worth it for a delivery that may not even be in flight.
     const bool expects_more = target->has_consumers() && (is_active || unsettled_count != 0) &&
                               unsettled_count < pending_settlements::forwarded_max;
     if (target->unacknowledged.last_outstanding() <= last_seen_tag && !expects_more)
         return;
 
-    // The broker's channel returns what the queue sends it for the last settlements, if it lives
-    // long enough.
+    // The queue may still send deliveries in response to the last settlements. The broker's channel
+    // requeues them only if it is still alive, so close it before the connection.
     if (is_active && target->unacknowledged.last_opened() > unsettled_count)
         target->is_flushing = true;
     target->requeues_after_consume_ok = is_subscribing;
@@ -87,8 +89,9 @@ void connection::cancel_consumers(channel& where) {
         cancel_no_wait(where.id, *tag);
 }
 
-/// Cancels the consumers if that saves settlements. channel.close may follow at once: the broker's
-/// channel handles the news of the commit before it ends.
+/// Cancels the consumers if the broker could otherwise drop settlements that it holds back.
+/// channel.close may follow at once, because the broker's channel processes the queue's commit
+/// notification before it ends.
 /// *Source*: RabbitMQ, rabbit_channel.erl, ready_for_close.
 void connection::flush_settlements(channel& where) {
     release_settlements(where);
@@ -119,8 +122,8 @@ bool connection::begin_commit_wait(channel& where) {
     return true;
 }
 
-/// The consume-ok ends the wait. With the lowest priority, the new consumer cannot displace the
-/// active one.
+/// Subscribes a second consumer as a barrier: its consume-ok ends the commit_wait. The new consumer
+/// has the lowest priority, so it cannot displace the active one.
 /// *Source*: RabbitMQ, rabbit_fifo.erl, update_consumer and activate_next_consumer.
 void connection::subscribe_as_standby(channel& where) {
     const table last_in_line{{"x-priority", std::numeric_limits<std::int32_t>::min()}};
@@ -212,8 +215,9 @@ void connection::close(time_point now) {
     }
 }
 
-/// Closes the channels that must end before connection.close, which would end them before they have
-/// heard of the commit. During a commit_wait, other consumers must not go on taking messages.
+/// Closes the channels that must end before connection.close, which would end the broker's channels
+/// before they learn that the queue has committed. If any channel has a commit_wait, all other
+/// consuming channels are closed too, so that they do not keep taking messages meanwhile.
 void connection::flush_channels() {
     channels_.for_each([&](channel& each) {
         if (!each.accepts_commands())
@@ -249,7 +253,7 @@ void connection::close_with_error(reply_code code, std::string_view text, method
     const auto full = std::string{to_string(code)}.append(" - ").append(text);
     write(0, spec::connection::close{static_cast<std::uint16_t>(code), full, blamed.class_id,
                                      blamed.method_number});
-    if (state_ == connection_state::open) // else the owner's close has begun that wait
+    if (state_ == connection_state::open) // else `close` is already waiting for close-ok
         await_close_ok(std::move(why));
 }
 
@@ -262,8 +266,9 @@ void connection::await_close_ok(close_reason why) {
     deadlines_.begin_phase(saturating_cast(options_.close_timeout));
 }
 
-/// A broker reads nothing once it is blocked, and may have read nothing since its last bytes. It
-/// can stop reading a little before those arrive.
+/// The error warns of redeliveries unless the broker must have read the last acknowledgement. The
+/// broker has stopped reading when it was blocked, or at the earliest around the time of the last
+/// bytes that it sent. `notice_time` allows for its stopping a little before those bytes arrived.
 close_reason connection::close_timeout_reason(std::string_view method,
                                               time_point acknowledged_at) const {
     constexpr std::chrono::seconds notice_time{1};

@@ -10,11 +10,12 @@
 
 namespace taskwire::proto {
 
-/// The wait of a close for the messages that were published before it: a *flush*.
+/// A *flush*: the wait, during a close, for the outcomes of the messages that were published before
+/// the close.
 ///
-/// It lasts while the broker keeps answering these messages, and gives up after `timeout` without
-/// an answer, with or without a connection. The owner marks the messages that it has added, because
-/// they can be anywhere: in a `publish_window`, or still on their way to one.
+/// The flush continues while the broker keeps answering these messages. It gives up after `timeout`
+/// without an answer, with or without a connection. This class only counts the messages. The owner
+/// has to mark them, because they can be in a `publish_window`, or still on their way to one.
 class flush_wait {
   public:
     explicit flush_wait(std::chrono::milliseconds timeout) : timeout_(timeout) {}
@@ -27,7 +28,7 @@ class flush_wait {
     }
     /// A marked message has its outcome. A confirm, a return and a nack are answers.
     void on_outcome(bool is_answer, time_point now) {
-        if (count_ == 0) // it was given up
+        if (count_ == 0) // the flush has given up on this message
             return;
         --count_;
         if (is_answer)
@@ -48,8 +49,9 @@ class flush_wait {
     time_point progress_at_{};
 };
 
-/// The time that all flushes of a client share once its program was asked to stop, so that waits in
-/// a row do not add up. It runs only during a flush, and each answer of the broker restarts it.
+/// The time limit that all flushes of a client share once its program was asked to stop, so that
+/// the timeouts of consecutive flushes do not add up. The time runs only during a flush, and each
+/// answer of the broker restarts it.
 class shared_flush_time {
   public:
     shared_flush_time(std::chrono::milliseconds timeout, std::size_t flush_count, time_point now)

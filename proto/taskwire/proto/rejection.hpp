@@ -7,8 +7,9 @@
 #include <taskwire/proto/event.hpp>
 #include <taskwire/proto/message_head.hpp>
 
-/// A broker *rejects* a message that it does not accept by closing the channel. It discards that
-/// message and all later ones, drops the confirms of earlier ones, and does not say which it was.
+/// A broker *rejects* a published message by closing the channel. It discards that message and all
+/// later ones, and drops the outstanding confirms of earlier ones. It does not say which message it
+/// has rejected.
 namespace taskwire::proto {
 
 /// Did the broker reject a message before routing it? It checks the exchange (404), the permissions
@@ -19,15 +20,15 @@ bool is_rejection(const close_reason& why);
 
 namespace detail {
 
-/// What the reason for a loss says about the messages in flight.
+/// What the reason for a closed channel or a lost connection says about the messages in flight.
 struct loss_verdict {
     /// Which of them the broker blames.
     enum class blamed {
         nobody,
-        immediate, ///< those with that flag, which brokers do not support any more
-        too_large, ///< those above its limit
+        immediate, ///< the messages with the flag `immediate`, which brokers no longer support
+        too_large, ///< the messages above the broker's size limit
         rejected,  ///< one of them, which would be rejected again: see `is_rejection`
-        unclear,   ///< one of them, or the channel, and another attempt would not tell
+        unclear,   ///< a message or the channel; sending again would not reveal which
     };
 
     blamed whom = blamed::nobody;
@@ -45,8 +46,8 @@ loss_verdict judge_loss(const close_reason& why, bool is_connection_lost);
 
 } // namespace detail
 
-/// What the text of a rejection names: an exchange, a topic key in an exchange, a `user_id` or an
-/// `expiration`. A text that is cut or ambiguous names nothing.
+/// The names in the broker's text for a rejection: an exchange, a routing key in a topic exchange,
+/// a `user_id` or an `expiration`. A truncated or ambiguous text yields no names.
 ///
 /// *Lifetimes*: a view of the reason.
 class rejected_names {

@@ -9,8 +9,9 @@
 
 namespace taskwire::detail {
 
-/// Keeps deliveries from the program while one of its consumers saves a message. Any handler could
-/// crash the process, and so cost that message an attempt. A client or a connection has one.
+/// Withholds all deliveries from the program while one of its consumers saves a message that is
+/// near its delivery limit. Any handler could crash the process, which would cost that message
+/// another attempt. Each client or plain connection has one hold.
 /// *Thread safety*: only on the strand.
 class delivery_hold {
   public:
@@ -47,7 +48,7 @@ class delivery_hold {
     }
 
     waiters<> end_waiters;
-    waiters<> openings; ///< of consumers that wait for their first copies
+    waiters<> openings; ///< consumers whose opening waits for their first copies
 
   private:
     void notify() const {

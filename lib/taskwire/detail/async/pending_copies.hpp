@@ -10,10 +10,10 @@ namespace taskwire::detail {
 /// `copy_writer` provides the functions.
 /// *Thread safety*: only on the strand.
 struct pending_copies {
-    /// Saves the messages that the end would lose. Calls back when all copies are confirmed, or
-    /// `flush_timeout` has passed without a confirm.
+    /// Saves the messages that closing the connection would lose. Calls back when all copies are
+    /// confirmed, or when `flush_timeout` has passed without a confirm.
     std::function<void(callback<>)> flush;
-    /// The end has come: each copy that is not confirmed yet is reported.
+    /// Stops waiting, and reports each copy that is not confirmed yet.
     std::function<void()> give_up;
 };
 

@@ -26,9 +26,11 @@ class delivery_hold;
 struct pending_copies;
 class session;
 
-/// The names of the queues that were declared last, so that a view of one outlives its reply.
+/// Stores the names of recently declared queues, so that a view of such a name stays valid after
+/// the queue.declare-ok is destroyed.
 ///
-/// A name stays until `count` others have come after it; twice as many are kept at most.
+/// A name is kept until at least `count` other names have been added. At most twice `count` names
+/// are stored.
 class kept_names {
   public:
     void set_count(std::size_t count) { count_ = count; }
@@ -51,7 +53,8 @@ struct connection_status {
     std::atomic<bool> has_made_copies = false; ///< for a failed queue, on any connection
 };
 
-/// What outlasts the sessions of a client, and is written by all cores on them.
+/// The state that all sessions of a client share, and that survives a reconnect. The cores of
+/// publishers, consumers and channels write to it.
 ///
 /// *Thread safety*: only on the strand, except for `status`, `bodies` and the observer.
 struct records {
@@ -70,14 +73,14 @@ struct records {
             on_handler = std::make_shared<decltype(hooks.on_handler)>(std::move(hooks.on_handler));
     }
 
-    counters counted; ///< but for those "at present", which the session knows
+    counters counted; ///< without the "at present" counters, which the session supplies
     kept_names names;
     body_pool bodies;
-    std::set<std::string> warned_queues; ///< in which a close has cost unseen messages an attempt
+    std::set<std::string> warned_queues; ///< already warned that a close costs attempts
     log_callback on_log;
     decltype(observer::on_publish) on_publish;
     std::shared_ptr<const decltype(observer::on_handler)> on_handler; ///< null if it is empty
-    std::string who; ///< the present connection, for the log
+    std::string who; ///< names the present connection in the log
     std::chrono::milliseconds flush_timeout{};
     std::size_t flush_count = 0;                       ///< of flushes in progress
     time_point flushed_at{};                           ///< when the last one ended
@@ -87,15 +90,17 @@ struct records {
     bool postpones_early_tasks = true;
     std::shared_ptr<delivery_hold> hold;  ///< see `delivery_hold::of`
     std::weak_ptr<pending_copies> copies; ///< empty until a message has to be saved
-    /// Makes a session for those copies, with a queue of its own. Only a client has it.
+    /// Creates the second session on which the copies are published. That session has its own
+    /// completion queue. The function is empty for a plain connection.
     std::function<std::shared_ptr<session>()> make_second_session;
     const std::shared_ptr<connection_status> status = std::make_shared<connection_status>();
 };
 
-/// Queues a line for `on_log`, if there is one. `part` of the connection: "channel 3".
+/// Queues a line for `on_log`, if that is set. `part` names the part of the connection that the
+/// line is about, such as "channel 3".
 void log(completion_queue& queue, log_level level, std::string_view what,
          std::string_view part = {});
-/// The same if a message is at stake: without `on_log`, the line goes to stderr.
+/// Like `log`, for cases in which a message may be lost: without `on_log`, the line goes to stderr.
 void log_or_print(completion_queue& queue, log_level level, std::string_view text,
                   std::string_view part);
 

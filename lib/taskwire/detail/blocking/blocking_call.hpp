@@ -13,7 +13,7 @@
 
 namespace taskwire::detail {
 
-/// The base of what the copies of a blocking handle share.
+/// The base class of the state that all copies of a blocking handle share.
 struct blocking_state {
     std::shared_ptr<blocking_context> context;
 };
@@ -26,7 +26,8 @@ State& require_state(const std::shared_ptr<State>& state) {
     return *state;
 }
 
-/// Waits for a close. A flush has its own limit, so the timeout starts anew at the end of one.
+/// Waits for a close. A flush has its own time limit, so `timeout` does not run during a flush, and
+/// restarts when the flush ends.
 inline void wait_past_flush(const shared_loop::wait& waiting, const records& client,
                             std::chrono::milliseconds timeout, const bool& is_done) {
     for (auto deadline = deadline_after(timeout);; waiting.renew()) {
@@ -88,8 +89,8 @@ class blocking_call {
         return false;
     }
 
-    /// Like `await` for an operation that completes with (failure, results…), but throws a failure,
-    /// and a timeout or a stop, in which it names what was `awaited`.
+    /// Like `await`, for an operation that completes with (failure, results…). It throws if the
+    /// operation fails, times out or is stopped. The error for a timeout or a stop names `awaited`.
     template <class Core, class Start, class Take>
     void demand(std::string_view awaited, Core& core, const Start& start, Take take) {
         failure fault;
@@ -127,7 +128,8 @@ class blocking_call {
         blocking_context& context;
     };
 
-    /// The part of a call that outlasts the lock.
+    /// The part of a call that is constructed before the lock is taken, and destroyed after the
+    /// lock is released.
     struct scope {
         scope(std::shared_ptr<const blocking_state> handle_state, const std::stop_token& stop_token,
               bool may_wait)
@@ -146,11 +148,13 @@ class blocking_call {
         ~scope() { context.callbacks.catch_up(); }
 
         cancellation_deferred cancellation;
-        /// An owner, since `std::exit` in another thread destroys a global handle during the call.
+        /// Keeps the state alive, because `std::exit` in another thread can destroy a global handle
+        /// during the call.
         std::shared_ptr<const blocking_state> state;
         blocking_context& context;
         std::stop_token token;
-        /// Its destructor waits for a running callback, which takes the lock.
+        /// Must be destroyed without the lock: its destructor waits for a running stop callback,
+        /// and that callback takes the lock.
         std::optional<std::stop_callback<stop_handler>> on_stop;
     };
 
@@ -174,7 +178,7 @@ class blocking_call {
                 return;
             try {
                 scope_.cancellation.cancellation_point();
-            } catch (...) { // the thread ends: the next delivery is for another one
+            } catch (...) { // this thread is ending, so leave the next delivery to another thread
                 core.cancel(waiting.get_ticket().operation);
                 throw;
             }

@@ -39,8 +39,8 @@ class blocking_context : public std::enable_shared_from_this<blocking_context> {
             on_call_during_exit();
     }
 
-    /// If a callback requests the stop, it takes effect only when the callback returns. The threads
-    /// that stop therefore see everything that the callback has done.
+    /// If a callback requests the stop, the stop takes effect only when the callback returns. The
+    /// threads that it wakes therefore see everything that the callback has done.
     void request_stop();
     bool stop_requested() const;
     /// The callback of a call's stop token, on any thread.

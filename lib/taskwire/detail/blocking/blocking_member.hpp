@@ -37,9 +37,9 @@ struct blocking_member : blocking_state {
     }
     Core& core() const { return *held.core(); }
 
-    /// Counts a message or settlement. Returns true if it completes half of the window and should
-    /// be written at once. With several threads it returns false, because they keep the broker busy
-    /// anyway.
+    /// Counts a message or a settlement. Returns true each time that half of the window has been
+    /// filled; the buffered frames should then be written at once. If several threads use the
+    /// client, it returns false, because they keep the broker busy anyway.
     bool completes_half(std::size_t window) {
         return !context->loop.is_shared() && halves.add(window);
     }
@@ -58,8 +58,9 @@ void await_operation(const std::shared_ptr<State>& state, std::string_view await
     call.demand(awaited, core, std::bind_front(operation, &core, arguments...));
 }
 
-/// Closes a handle. Only a timeout that the caller has given limits a flush. The `commit_wait` of a
-/// consumer or a client leaves half of the time for the broker's answer.
+/// Closes a handle. The time of a flush counts towards the timeout only if the caller has given
+/// one. A consumer or a client may spend half of the timeout in its `commit_wait`, which leaves the
+/// other half for the broker's answer.
 template <class State>
 void await_close(const std::shared_ptr<State>& state, std::string_view awaited,
                  const wait_limit& within) {

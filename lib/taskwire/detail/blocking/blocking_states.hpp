@@ -33,7 +33,8 @@ struct consumer::state : detail::blocking_member<detail::consumer_core> {
         return self->core().settle(message.channel, method);
     }
 
-    /// The broker does not deliver `no_ack` messages again, so a stop must not hide the last ones.
+    /// True if the remaining deliveries are handed over even after a stop request. The broker does
+    /// not deliver `no_ack` messages again, so a stop would otherwise lose them.
     bool ignores_stop() const {
         return core().options().no_ack && (is_cancelled || core().has_ended());
     }
@@ -49,7 +50,7 @@ struct consumer::state : detail::blocking_member<detail::consumer_core> {
 
     bool is_cancelled = false;
     bool is_closed = false;                           ///< `close` was called
-    std::shared_ptr<detail::handler_driver> handlers; ///< since the first `run`
+    std::shared_ptr<detail::handler_driver> handlers; ///< created by the first `run`
     blocking::client owner;
     std::vector<publisher> idle_publishers; ///< for replies; guarded by the loop's lock
 };

@@ -32,11 +32,12 @@ struct broker_facts {
     /// A negative delivery limit drops a message at its first requeue.
     /// Source: 3.10, rabbit_fifo.erl, return_one.
     bool discards_at_negative_limit = false;
-    /// Messages with a priority above 4 go first, and only the next message can expire. So messages
-    /// of both kinds delay each other's expiry.
+    /// Messages with a priority above 4 are delivered first, and only the next message to be
+    /// delivered can expire. So high-priority and normal messages delay each other's expiry.
     /// Source: 4.0.5, rabbit_fifo.erl, expire_msgs/4; rabbit_fifo_q.erl, next/1.
     bool priorities_delay_expiry = false;
-    /// The rank of a message without a priority. Source: 4.3.5, rabbit_fifo.erl, msg_priority/1.
+    /// The priority that the queue assumes for a message without one. Source: 4.3.5,
+    /// rabbit_fifo.erl, msg_priority/1.
     std::uint8_t default_priority = 0;
     /// x-consumer-timeout works as an argument of a consumer.
     /// Source: 4.3.5, rabbit_fifo.erl, get_consumer_timeout/2.
@@ -44,8 +45,8 @@ struct broker_facts {
     /// The deliveries of a dead node return only after consumer-disconnected-timeout, a minute by
     /// default. Other brokers refuse that policy key. Source: 4.3.5, rabbit_fifo.erl, apply_/3.
     bool keeps_dead_node_deliveries = false;
-    /// A queue that dead-letters to itself at least once never settles those dead letters.
-    /// Source: 3.12.1, rabbit_fifo_dlx_worker.erl, handle_cast/2.
+    /// A queue that dead-letters to itself with the strategy at-least-once never settles those dead
+    /// letters. Source: 3.12.1, rabbit_fifo_dlx_worker.erl, handle_cast/2.
     bool leaks_own_dead_letters = true;
 
     // --- classic queues
@@ -65,14 +66,15 @@ struct broker_facts {
     /// A policy with queue-leader-locator does not apply to classic queues.
     /// Source: 3.13.7, rabbit_classic_queue.erl, capabilities/0.
     bool classic_skips_locator_policy = true;
-    /// Nor does one with max-in-memory-length, max-in-memory-bytes or target-group-size.
-    /// Source: 3.12.7, rabbit_classic_queue.erl, capabilities/0.
+    /// A policy with max-in-memory-length, max-in-memory-bytes or target-group-size does not apply
+    /// to classic queues. Source: 3.12.7, rabbit_classic_queue.erl, capabilities/0.
     bool classic_skips_quorum_tuning_policy = false;
 
     // --- routing and connections
 
-    /// A published x-death is an ordinary header. Before, it counts towards a dead-letter cycle.
-    /// Source: 3.13.7, mc_amqpl.erl, headers_to_deaths/2, which 4.0.5 lacks.
+    /// An x-death header that a client publishes is an ordinary header. Before 4.0, it counts in
+    /// the detection of dead-letter cycles. Source: 3.13.7, mc_amqpl.erl, headers_to_deaths/2,
+    /// which 4.0.5 lacks.
     bool ignores_published_deaths = false;
     /// A bind that coincides with the auto-deletion of its source exchange can succeed without ever
     /// routing, or corrupt the exchange. Source: 4.2.5, rabbit_db_binding.erl, create_in_khepri/2.

@@ -14,8 +14,9 @@ namespace taskwire::detail {
 /// The limit of a quorum queue from RabbitMQ 4.0 on, unless an argument or a policy sets another.
 inline constexpr std::int64_t default_delivery_limit = 20;
 
-/// How long a consumer may keep a delivery. The broker's timeout runs from the delivery, and half
-/// of it is kept in reserve. Without a known timeout it is RabbitMQ's default of 30 minutes.
+/// How long a consumer may keep a delivery unacknowledged: half of the broker's acknowledgement
+/// timeout, which runs from the delivery. If that timeout is unknown, RabbitMQ's default of 30
+/// minutes is assumed.
 inline std::chrono::milliseconds
 safe_holding_time(std::optional<std::chrono::milliseconds> consumer_timeout) {
     return consumer_timeout.value_or(std::chrono::minutes{30}) / 2;
@@ -30,7 +31,7 @@ struct declared_queue {
     bool is_last_attempt(std::uint64_t delivery_count) const;
 
     bool is_known = false;
-    bool may_be_quorum = true; ///< also without a type, since the virtual host has a default
+    bool may_be_quorum = true; ///< also without x-queue-type: the vhost's default may be quorum
     bool is_quorum = false;
     bool may_be_stream = true;
     bool is_auto_delete = false;

@@ -56,7 +56,7 @@ struct reply_queues::entry : address {
     std::shared_ptr<consumer_core> consumer;
     bool is_new = true; ///< it has never had a consumer
     bool may_exist = false;
-    bool may_lack_replicas = false; ///< a quorum queue whose declaration met an outage
+    bool may_lack_replicas = false; ///< a quorum queue whose declaration was interrupted
     bool is_given_up = false;
     std::int32_t subscription_count = 0;
     int deletion_count = 0;
@@ -264,7 +264,8 @@ void reply_queues::on_replies(const entry_ptr& queue, const failure& fault, cons
         return;
     if (fault) {
         queue->release();
-        queue->is_given_up = fault.code == errc::message_too_large; // that reply would come again
+        // A new subscription would get that reply again.
+        queue->is_given_up = fault.code == errc::message_too_large;
         if (queue->is_given_up)
             report_.on_lost(*queue, fault, false);
         return;
@@ -315,7 +316,8 @@ void reply_queues::remove(const entry_ptr& queue) {
     queue->is_given_up = true;
     if (!queue->may_exist)
         return forget(queue);
-    // A quorum queue is costly, so it is deleted as soon as another one proves a majority.
+    // A quorum queue is costly, so try again to delete it as soon as another reply queue works,
+    // which proves that a majority of the nodes is up.
     const bool is_quorum = type_ == queue_type::quorum;
     if (is_quorum && is_ready())
         queue->unavailable_from = now() + silence_max;

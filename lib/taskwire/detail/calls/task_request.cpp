@@ -93,7 +93,7 @@ outgoing task_request::build(task_format::message_builder& builder, std::string_
     table call_headers;
     if (operation == kind::call) {
         call_headers = headers;
-        call_headers.erase(task_format::call_timeout_header); // of a task that is being forwarded
+        call_headers.erase(task_format::call_timeout_header); // a forwarded task may have one
         if (timeout && *timeout != std::chrono::milliseconds::max())
             call_headers.append(task_format::call_timeout_header, std::int64_t{timeout->count()});
         overrides.properties.reply_to = reply_to;

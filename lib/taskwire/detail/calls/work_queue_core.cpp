@@ -157,7 +157,8 @@ bool work_queue_core::start_step(task_number number, const task_request& task) {
             task_publishing, step_,
             [weak = weak_from_this(), on_opened = deferred(&work_queue_core::end_step, number)](
                 const failure& fault, std::shared_ptr<publisher_core> opened) {
-                if (const auto self = weak.lock(); self && opened) { // at once, for closing
+                // Store the publisher at once, so that a close finds it.
+                if (const auto self = weak.lock(); self && opened) {
                     opened->expect_confirms_within(self->options_.timeout);
                     opened->leave_flush_to_owner();
                     self->publisher_ = std::move(opened);

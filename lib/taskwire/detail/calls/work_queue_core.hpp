@@ -16,10 +16,12 @@ namespace taskwire::detail {
 
 /// The operations of a `work_queue`. Each ends once, in `complete`.
 ///
-/// Tasks are published in order. Whatever the next task lacks (a queue, the publisher, room in its
-/// window) is provided by a *step*, and one step runs at a time. Only calls without a reply queue
-/// are set aside, so that they hold up no submit. *Lifetimes*: from `open` until it has closed, its
-/// client keeps it alive. *Thread safety*: only on the strand.
+/// Tasks are published in order. If the next task lacks something (a queue, the publisher, or room
+/// in the publisher's window), a *step* provides it, and only one step runs at a time. The one
+/// exception to the order is a call that has no reply queue yet. It is set aside, so that it does
+/// not hold up the submits behind it.
+/// *Lifetimes*: from `open` until it has closed, its client keeps it alive.
+/// *Thread safety*: only on the strand.
 class work_queue_core : public std::enable_shared_from_this<work_queue_core> {
   public:
     using result_callback = callback<const failure&, task_result&&>;
@@ -42,8 +44,9 @@ class work_queue_core : public std::enable_shared_from_this<work_queue_core> {
     void start(task_request request, operation_id operation, result_callback done,
                bool waits_for_room = false);
     bool is_overfull() const;
-    /// For what `start` has called back with. Null if the task was confirmed, which a failed call
-    /// shows by the id in its result.
+    /// Takes the arguments of the callback of `start`, and returns a notice that reports the
+    /// failure if the program never reads it. Returns null if nothing has failed, or if the task
+    /// was confirmed. A failed call whose task was confirmed has the task's id in its result.
     std::unique_ptr<failure_notice> watch_reading(const failure& fault, const task_result& result);
     /// Calls back when a task was confirmed or has ended.
     void wait_progress(operation_id operation, close_callback done) {
@@ -76,7 +79,7 @@ class work_queue_core : public std::enable_shared_from_this<work_queue_core> {
         bool may_lack_leader = false;
         bool was_nacked = false;
         std::string target{};     ///< the queue to which it was published again
-        bool is_detached = false; ///< a call that ends with its confirm
+        bool is_detached = false; ///< a call whose result nobody awaits; it ends with its confirm
         std::shared_ptr<const reply_queues::address> reply_to{};
         bool is_flushed = false; ///< `flush_` waits for its confirm
 

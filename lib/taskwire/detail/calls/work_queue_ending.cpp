@@ -219,8 +219,8 @@ void work_queue_core::end(const failure& cause) {
     close_waiters_.complete_all({});
 }
 
-/// Drops waiting handlers uncalled if the io_context is being destroyed. After `end` there are
-/// none.
+/// Drops waiting handlers uncalled if the io_context is being destroyed. After `end`, no handlers
+/// are waiting.
 void work_queue_core::abandon() {
     state_ = state::closed;
     std::size_t count = 0;

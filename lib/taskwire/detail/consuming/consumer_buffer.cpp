@@ -18,8 +18,8 @@ constexpr std::size_t delivery_overhead = 256;
 
 } // namespace
 
-/// Holds the connection's input up while too much waits, and no longer: RabbitMQ drops a connection
-/// that reads nothing for 30 s.
+/// Stops reading from the connection while too many deliveries wait. Reading resumes as early as
+/// possible, because RabbitMQ drops a connection that reads nothing for 30 s.
 void consumer_core::pace() {
     const bool is_full = ready_.size() > 1 && (ready_.size() > what_.options.delivery_count_max ||
                                                ready_bytes_ > what_.options.delivery_bytes_max);
@@ -34,9 +34,10 @@ void consumer_core::let_input_go() {
         channel_->owner().hold_input_up(false);
 }
 
-/// The broker sends faster than deliveries are taken, so the consumer ends. A close returns its
-/// deliveries, but with `no_ack` it would lose those on their way. Such a consumer is cancelled
-/// instead, and closes only if more cross the cancel than its reserve holds.
+/// Ends the consumer, because the broker sends faster than the program takes deliveries. Normally
+/// the channel is closed, which requeues its deliveries. With `no_ack`, that would lose the
+/// deliveries in flight, so the consumer is cancelled instead. Its channel is then closed only if
+/// the deliveries that still arrive exceed a reserve.
 void consumer_core::overflow(bool is_too_many, std::size_t delivery_size) {
     const consumer_options& limits = options();
     const auto failure_for = [&](std::error_code code) {
@@ -80,7 +81,8 @@ void consumer_core::drop_stale_deliveries() {
     notify(consumer_event::interrupted);
 }
 
-/// The first count is an upper bound of the second, and much cheaper.
+/// `unacknowledged_count` is tested first, because it is an upper bound of `used_prefetch` and much
+/// cheaper.
 bool consumer_core::is_prefetch_used_up() const {
     const auto& machine = channel_->owner().machine();
     if (keeps_replaced_ && is_new_standby_)

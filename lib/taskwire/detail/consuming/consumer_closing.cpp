@@ -1,5 +1,6 @@
-// The part of consumer_core that carries out `plan_ending`, for all three APIs. The settlements
-// that it has sent are the machine's concern: see proto/connection_closing.cpp.
+// The part of consumer_core that carries out `plan_ending`, for all three APIs. proto::connection
+// makes sure that the broker keeps the settlements that were already sent; see
+// proto/connection_closing.cpp.
 #include <taskwire/detail/consuming/consumer_core.hpp>
 
 #include <taskwire/detail/saving/delivery_saver.hpp>
@@ -8,7 +9,8 @@
 
 namespace taskwire::detail {
 
-/// A caller that stops waiting for the copies still gets the channel closed.
+/// The close first waits for the saver's copies. If the caller cancels that wait, the channel is
+/// still closed.
 void consumer_core::close(operation_id operation, close_callback done) {
     request_end();
     notify(consumer_event::close_requested);
@@ -33,7 +35,7 @@ void consumer_core::close_channel(operation_id operation, close_callback done) {
     notify(consumer_event::closing);
     leave_keeper(); // not to be started again
     let_input_go(); // what still comes is dropped
-    // It ends with its channel, even if it has not begun there.
+    // Attach the consumer, so that it ends with the channel even if it has not subscribed yet.
     own_channel->attach(consumer_tag_, shared_from_this());
     own_channel->close(operation, std::move(done));
     drop_stale_deliveries();
@@ -61,8 +63,8 @@ bool consumer_core::has_free_requeue() const {
 }
 
 consumer_ending consumer_core::ending() const {
-    // Deliveries that are still on their way have probably failed as often as the last one. Before
-    // the first, nothing shows that they have not.
+    // Deliveries that are still in flight have probably failed as often as the last one that
+    // arrived. If none has arrived yet, assume that they have failed before.
     const auto is_last = [this](std::uint64_t tag) { return tag != 0 && tag == tags_.received; };
     const bool expects_more =
         prefetches(2) || !replaced_tag_.empty() || is_stale({channel_->id(), tags_.received});
@@ -86,7 +88,8 @@ void consumer_core::wind_down() {
         stop(0, [](const failure&) {});
 }
 
-/// A consumer that stays subscribed drops what still arrives, and the close returns that.
+/// A consumer that stays subscribed drops the deliveries that still arrive. The broker requeues
+/// them when the channel closes.
 void consumer_core::stop_for_drain(close_callback done) {
     if (ended_ || !life_.is(state::consuming))
         return stop(0, std::move(done));

@@ -135,8 +135,9 @@ TASKWIRE_INLINE settle_result consumer_core::send_settlement(proto::channel_id w
     return result;
 }
 
-/// Does `method`, an ack or a nack with `multiple`, for each delivery that it covers and that is
-/// not withheld. Those before `first` were covered by an earlier one, which may have skipped them.
+/// Replaces `method`, an ack or a nack with `multiple`, by a single settlement for each delivery
+/// that it covers and that is not withheld. An earlier settlement with `multiple` has covered the
+/// deliveries before `first`; those that it had to leave out are in `skipped_`.
 template <class Method>
 settle_result consumer_core::settle_singly(delivery_id first, Method method) {
     const auto last_tag = method.delivery_tag;

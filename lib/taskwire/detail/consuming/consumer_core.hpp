@@ -41,19 +41,20 @@ struct consumer_request {
         options.arguments = {};
         options.failed_queue = {};
     }
-    /// Empty if a consumer can follow its options.
+    /// Why the options are invalid; empty if they are valid.
     failure refusal() const;
 
     std::string queue;
     std::string consumer_tag;
     table arguments;
     std::string failed_queue;
-    consumer_options options; ///< its views are empty
+    consumer_options options; ///< without the three fields that are stored above
 };
 
 /// The deliveries of one consumer that wait to be taken, and the handlers that wait for one.
 ///
-/// It ends with its channel, unless a client keeps it and starts it again on another one.
+/// The consumer ends when its channel closes, unless it belongs to a client, which starts it again
+/// on another channel.
 /// *Thread safety*: only on the strand.
 class consumer_core : public std::enable_shared_from_this<consumer_core> {
   public:
@@ -73,21 +74,22 @@ class consumer_core : public std::enable_shared_from_this<consumer_core> {
     }
     /// No delivery will come any more.
     bool has_ended() const { return static_cast<bool>(ended_); }
-    /// The same, or it has been asked to stop.
+    /// True if the consumer has ended, or has been asked to stop.
     bool is_ending() const { return ended_ || life_.wants(aim::end); }
     const failure& ended() const { return ended_; }
     const final_reason& why_ended() const { return why_ended_; }
     const consumer_options& options() const { return what_.options; }
     const declared_queue& declared() const { return declared_; }
     bool has_free_requeue() const;
-    /// The present or last one.
+    /// The present channel, or else the last one.
     const std::shared_ptr<channel_core>& channel() const { return channel_; }
 
     consumer_listener& listener() { return listener_; }
     /// The program is in `run`, which settles every delivery that it takes.
     void set_run(bool is_run) { is_run_ = is_run; }
     bool is_run() const { return is_run_; }
-    /// A drain or a close is on its way to the strand. Any thread may call these two.
+    /// Announces that a drain or a close has been posted to the strand. Any thread may call this
+    /// function and the next.
     void request_end() { is_end_requested_ = true; }
     const std::atomic<bool>& is_end_requested() const { return is_end_requested_; }
 
@@ -95,8 +97,8 @@ class consumer_core : public std::enable_shared_from_this<consumer_core> {
     void start(std::shared_ptr<channel_core> channel, operation_id operation, close_callback done);
     /// Starts on a channel that has other users.
     void join(std::shared_ptr<channel_core> channel, operation_id operation, close_callback done);
-    /// The callbacks of a client that starts it again after its connection was lost, or after a
-    /// late acknowledgement closed its channel.
+    /// The callbacks of the client that owns this consumer. The client starts the consumer again
+    /// after a connection loss, or after a late acknowledgement has closed its channel.
     struct keeper {
         std::function<void()> on_begun; ///< the first basic.consume goes out
         std::function<void(consumer_need)> restore;
@@ -113,12 +115,15 @@ class consumer_core : public std::enable_shared_from_this<consumer_core> {
         belongs_to_client_ = true;
     }
     bool belongs_to_client() const { return belongs_to_client_; }
-    /// Waits for its queue after a refusal that may pass, and asks for another channel later; or
-    /// asks for a queue that is gone. False when the refusal is final, or has lasted for too long.
+    /// Handles a refused basic.consume. If the refusal may be temporary, the consumer asks for
+    /// another channel after a pause. If its queue is gone and may be declared again, it asks the
+    /// client to do that. Returns false if the refusal is final, or has lasted for too long.
     bool outlasts(const close_reason& refusal);
-    /// Was it refused only because it named an offset? It will not do so on the next channel.
+    /// True if basic.consume was refused only because it gave a stream offset for a queue that is
+    /// no stream. The consumer omits the offset on its next channel.
     bool was_no_stream(const close_reason& refusal) { return position_.refused(refusal); }
-    /// Its first start was refused, so the next one has nothing to resume.
+    /// Call it if the consumer's first start was refused: the next start has no stream position to
+    /// resume from.
     void forget_position() { position_ = {}; }
     /// Its queue was deleted, and the client declares and binds it again.
     void on_queue_renewed();
@@ -135,7 +140,8 @@ class consumer_core : public std::enable_shared_from_this<consumer_core> {
     const proto::ring<delivery>& ready() const { return ready_; }
     std::size_t ready_bytes() const { return ready_bytes_; }
     bool is_holding() const { return is_holding_; }
-    /// So many deliveries may wait, whatever the limits on their number and bytes.
+    /// Allows `count` deliveries to wait, even if that exceeds the limits on their number and
+    /// bytes.
     void reserve(std::size_t count) { reserved_count_ = std::max(reserved_count_, count); }
     bool is_prefetch_used_up() const;
     void next(operation_id operation, delivery_callback done);
@@ -155,11 +161,13 @@ class consumer_core : public std::enable_shared_from_this<consumer_core> {
     /// Method: ack, nack or reject.
     template <class Method>
     settle_result settle(proto::channel_id where, const Method& method);
-    /// For a handler that has returned. It warns if that is too late. `is_urgent` writes at once.
+    /// Acknowledges the deliveries of a handler that has returned, and warns if the broker has
+    /// already taken one back. With `is_urgent`, the frames are written at once.
     void acknowledge(delivery_span batch, bool is_urgent);
     /// The deliveries of the present channel that nobody has settled yet.
     std::size_t unsettled_count() const;
-    /// Could it have to save a message before the delivery limit discards that?
+    /// True if the consumer may have to save messages before the default delivery limit discards
+    /// them.
     bool may_save() const;
     /// From now on it hands nothing over during a `delivery_hold`.
     void follow_holds();
@@ -173,23 +181,26 @@ class consumer_core : public std::enable_shared_from_this<consumer_core> {
     void request(proto::encoded_method method, operation_id operation, reply_callback done);
     /// basic.cancel; deliveries that are here already can still be taken.
     void stop(operation_id operation, close_callback done);
-    /// After `stop`: ends without the broker's answer. What still comes is requeued.
+    /// Call it after `stop` to end without waiting for basic.cancel-ok. Deliveries that still
+    /// arrive are requeued.
     void stop_waiting_for_cancel();
     /// Pauses or resumes.
     void aim_for(proto::subscription::aim next, operation_id operation, close_callback done);
     void set_prefetch(std::uint16_t count, operation_id operation, close_callback done);
-    /// Like `set_prefetch`, for a prefetch that is used up. A cancel would hand a queue with a
-    /// single active consumer to its standby while this one is at work. So the old subscription
-    /// stays until the new one gets a delivery, which rules that out, or until all deliveries are
-    /// finished.
+    /// Like `set_prefetch`, for a prefetch that is used up. A new prefetch needs a new
+    /// subscription. If the queue has a single active consumer, cancelling the old subscription
+    /// would activate a standby while this consumer is still working. So the old subscription stays
+    /// until all deliveries are finished, or until the new one gets a delivery, which proves that
+    /// the queue has no single active consumer.
     void raise_prefetch(std::uint16_t count);
-    /// Until the broker has confirmed the new subscription.
+    /// True from `raise_prefetch` until the broker has confirmed the new subscription.
     bool is_raising_prefetch() const { return is_raising_prefetch_; }
     bool has_two_subscriptions() const { return !replaced_tag_.empty(); }
     bool is_subscribed_as(std::string_view tag) const {
         return tag == consumer_tag_ || (keeps_replaced_ && tag == replaced_tag_);
     }
-    /// If it may, subscribes again, so that deliveries in hand do not count against the prefetch.
+    /// Subscribes again if `may_overlap`, so that the deliveries that are unsettled now no longer
+    /// count against the prefetch.
     void renew_prefetch();
     /// Does the broker send so many deliveries without an acknowledgement?
     bool prefetches(std::uint16_t count) const;
@@ -197,13 +208,17 @@ class consumer_core : public std::enable_shared_from_this<consumer_core> {
     bool may_overlap() const;
     std::optional<std::chrono::milliseconds> consumer_timeout() const;
 
-    /// For a close that follows later: stops deliveries, unless the close may need the consumer.
+    /// Prepares for a later close by cancelling the subscription now, unless the close needs it;
+    /// see `consumer_ending::may_cancel_early`.
     void wind_down();
-    /// For an owner that takes deliveries ahead of the program.
+    /// Corrects which deliveries the program has seen. It is for an owner that takes deliveries
+    /// before the program gets them.
     void set_last_seen_tag(std::uint64_t tag) { tags_.seen = tag; }
-    /// Takes no further deliveries, like `stop`, but without a cancel if that keeps the order.
+    /// Takes no further deliveries, like `stop`. If a cancel would disturb the order of the
+    /// messages, the consumer stays subscribed until its channel closes.
     void stop_for_drain(close_callback done);
-    /// It has ended but is still subscribed, so a requeued message would only come back to it.
+    /// True if the consumer has ended but is still subscribed. A requeued message would only come
+    /// back to it, so unsettled deliveries are left for the channel's close to return.
     bool leaves_requeues_to_close() const { return ended_ && life_.is(state::consuming); }
     /// Returns a delivery that was taken, but that no handler has seen.
     void give_back(const delivery& message);
@@ -217,7 +232,7 @@ class consumer_core : public std::enable_shared_from_this<consumer_core> {
     /// The last handle is gone.
     void release(std::shared_ptr<void> held);
     void cancel(operation_id operation);
-    /// There will be no further channel.
+    /// Ends the consumer permanently: it will not be started on another channel.
     void end(failure why);
     /// Drops waiting handlers uncalled: the io_context is being destroyed.
     void abandon();
@@ -241,7 +256,7 @@ class consumer_core : public std::enable_shared_from_this<consumer_core> {
         std::uint64_t range_end = 0;    ///< the highest of a settlement with `multiple`
     };
     struct overflow_state {
-        failure reason;        ///< what it ends with; empty if it was ending anyway
+        failure reason;        ///< the consumer ends with this; empty if it was ending anyway
         std::size_t bytes = 0; ///< of the deliveries that it has kept beyond its limits
     };
     /// What stays the same while a consumer is stalled.
@@ -253,7 +268,7 @@ class consumer_core : public std::enable_shared_from_this<consumer_core> {
     struct stall_watch {
         asio::steady_timer timer;
         progress last_progress{};
-        time_point stalled_at = never; ///< unless `last_progress` changes before
+        time_point stalled_at = never; ///< when it counts as stalled, unless it makes progress
         bool is_timer_armed = false;
         bool has_warned = false;
     };
@@ -320,13 +335,14 @@ class consumer_core : public std::enable_shared_from_this<consumer_core> {
 
     std::shared_ptr<completion_queue> queue_;
     consumer_request what_;
-    keeper keeper_; ///< set: a client keeps it
+    keeper keeper_; ///< empty unless the consumer belongs to a client
     asio::steady_timer again_;
     proto::subscription life_;
     std::shared_ptr<channel_core> channel_; ///< nullptr before the first one
     unsigned tags_asked_for_ = 0;           ///< on this channel
     std::string consumer_tag_;
-    std::string replaced_tag_;        ///< with the last prefetch, until it is cancelled
+    /// The tag of the subscription with the previous prefetch, until that is cancelled.
+    std::string replaced_tag_;
     std::uint16_t prefetch_sent_ = 0; ///< on this channel
     std::uint16_t replaced_prefetch_ = 0;
     std::uint16_t demand_ = 0; ///< deliveries until it pauses; see `on_demand`
@@ -338,15 +354,16 @@ class consumer_core : public std::enable_shared_from_this<consumer_core> {
     std::atomic<bool> is_end_requested_ = false;
     bool is_raising_prefetch_ = false;
     bool keeps_replaced_ = false; ///< see `raise_prefetch`
-    bool is_new_standby_ = false; ///< the new subscription gets nothing of a backlog
+    bool is_new_standby_ = false; ///< the new subscription is a standby, so it gets no deliveries
     bool is_renewal_due_ = false;
-    bool was_paused_ = false;        ///< by our own basic.cancel, since the last basic.consume
-    bool may_lack_bindings_ = false; ///< it heals its queue, which it has left unwatched
-    bool holds_input_up_ = false;    ///< of its connection, until enough was taken
-    bool is_holding_ = false;        ///< it hands nothing over while a message is being saved
+    bool was_paused_ = false; ///< by our own basic.cancel, since the last basic.consume
+    /// Its queue may have been recreated while it was unsubscribed.
+    bool may_lack_bindings_ = false;
+    bool holds_input_up_ = false; ///< the connection reads nothing until enough is taken
+    bool is_holding_ = false;     ///< it hands nothing over while a message is being saved
     declared_queue declared_;
     last_tags tags_;
-    std::forward_list<delivery_id> skipped_; ///< by settlements with `multiple`; the newest first
+    std::forward_list<delivery_id> skipped_; ///< left out by `multiple` settlements; newest first
     std::unique_ptr<stall_watch> stall_;     ///< null until the program waits with a full prefetch
     proto::stream_position position_;
     proto::ring<delivery> ready_;

@@ -15,7 +15,7 @@ struct queue_facts {
     bool is_likely_stream = false;
     bool uses_priorities = false;  ///< the consumer has an x-priority, so its standby may have one
     bool has_free_requeue = false; ///< the broker does not count a nack as an attempt
-    /// A delivery that the program has not seen may have been returned before.
+    /// A delivery that the program has not seen may have lost attempts already.
     bool has_endangered_delivery = false;
     /// The queue would discard an unseen delivery if it lost another attempt.
     bool has_last_attempt = false;
@@ -32,7 +32,8 @@ enum class unseen_deliveries : std::uint8_t {
 struct consumer_ending {
     /// It is never cancelled, so that a standby takes over only when the channel has closed.
     bool keeps_order = false;
-    /// It can be cancelled well before the close, without costing the close a wait or the order.
+    /// The consumer can be cancelled well before the close. That neither makes the close wait for a
+    /// commit, nor disturbs the order of the messages.
     bool may_cancel_early = false;
     /// The close may wait until the queue has committed the last settlements.
     bool awaits_commit = false;
@@ -40,10 +41,10 @@ struct consumer_ending {
     unseen_deliveries unseen = unseen_deliveries::leave;
 };
 
-/// Decides how a consumer ends. Where aims conflict, this is their order:
-/// 1. lose no message, as to a delivery limit;
-/// 2. keep an order that the program has asked for or declared;
-/// 3. repeat no finished message;
+/// Decides how a consumer ends. If these goals conflict, the earlier one wins:
+/// 1. lose no message, for example to a delivery limit;
+/// 2. keep the order of the messages, if the program has asked for it or declared it;
+/// 3. deliver no finished message again;
 /// 4. be quick.
 consumer_ending plan_ending(const consumer_options& options, const queue_facts& queue);
 

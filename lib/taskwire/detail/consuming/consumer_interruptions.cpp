@@ -17,18 +17,18 @@ void consumer_core::on_cancelled_by_broker(std::string_view tag) {
     drop_stale_deliveries();
     position_.rewind();
     stop_keeping_replaced();
-    if (tag != consumer_tag_) // it is being replaced
+    if (tag != consumer_tag_) // the old subscription, which is being replaced anyway
         return;
     log(*queue_, log_level::warning, describe(failure{errc::consumer_cancelled}),
         "queue " + what_.queue);
-    if (!outlives(proto::interruption::cancelled)) // ours and the broker's may have crossed
+    if (!outlives(proto::interruption::cancelled)) // our cancel may have crossed the broker's
         return end_on_open_channel(life_.wants(aim::end) ? errc::cancelled
                                                          : errc::consumer_cancelled);
     may_lack_bindings_ = heals_queue();
     channel_->attach(consumer_tag_, shared_from_this()); // it still ends with its channel
 }
 
-/// If so, it goes on after a pause.
+/// Returns true if the consumer survives this interruption, and then resumes it after a pause.
 bool consumer_core::outlives(proto::interruption why) {
     const auto pause = life_.interrupted(why, now());
     if (!pause)
@@ -37,7 +37,8 @@ bool consumer_core::outlives(proto::interruption why) {
     return true;
 }
 
-/// If the connection is lost meanwhile, the consumer gets a channel when all are restored.
+/// If the connection is lost during the pause, the consumer does not ask for a channel, because the
+/// client's recovery gives it one.
 void consumer_core::go_on_after(std::chrono::milliseconds pause, bool needs_channel) {
     again_.expires_at(deadline_after(pause));
     again_.async_wait(
@@ -56,7 +57,8 @@ void consumer_core::go_on_after(std::chrono::milliseconds pause, bool needs_chan
     follow_aim();
 }
 
-/// A consumer on demand starts paused on each channel, so a `resume` would get lost.
+/// True if the consumer has its queue declared again after a deletion. A consumer on demand is
+/// excluded: it starts paused on each new channel, so an earlier `resume` would be lost.
 bool consumer_core::heals_queue() const {
     return what_.options.on_cancel == on_cancel::declare_again && keeper_.restore &&
            !what_.options.on_demand && !is_ending();
@@ -67,15 +69,16 @@ void consumer_core::on_queue_renewed() {
     may_lack_bindings_ = false;
 }
 
-/// The cancel precedes the answer to queue.delete, and only that answer removes the queue from the
-/// topology. A basic.consume in between can make RabbitMQ 4.3 close the connection, and the
-/// recovery would then declare the queue again.
+/// True while the program itself is deleting the consumer's queue. The broker's basic.cancel
+/// arrives before the queue.delete-ok, and only that reply removes the queue from the topology. A
+/// basic.consume in between can make RabbitMQ 4.3 close the connection, and the recovery would then
+/// declare the queue again.
 bool consumer_core::awaits_own_deletion() const {
     return heals_queue() && keeper_.topology->is_being_deleted(what_.queue);
 }
 
-/// When a node goes down, RabbitMQ cancels the consumers of its queues, and knows no such queue
-/// until the node is back.
+/// When a node goes down, RabbitMQ cancels the consumers of its queues, and answers "not found" for
+/// those queues until the node is back.
 bool consumer_core::outlasts(const close_reason& refusal) {
     if (!keeper_.restore || refusal.method != spec::basic::consume::id)
         return false;
@@ -95,14 +98,15 @@ void consumer_core::on_closed() {
     let_input_go();
     drop_stale_deliveries();
     const close_reason& why = *channel_->reason();
-    if (ended_ && why.code) // it keeps its own reason
+    if (ended_ && why.code) // keep the reason for which the consumer has already ended
         return;
     const bool is_restored =
         keeper_.on_ended && channel_->owner().has_ended() && !what_.options.on_demand;
     const bool is_late = keeper_.on_ended && rules().outlives_late &&
                          proto::interruption_of(why) == proto::interruption::late;
-    // After a wrong call, reply or offset the consumer needs only another channel. Without the
-    // permission to publish, every reply would be refused.
+    // If the broker has refused an RPC call, a reply or a stream offset, the consumer can continue
+    // on a new channel. A missing permission to publish is the exception, because every further
+    // reply would be refused too.
     const bool is_reply_refused = is_run() && why.method == spec::basic::publish::id &&
                                   why.code != reply_code::access_refused;
     const bool was_wrong = keeper_.on_ended && !is_late &&

@@ -40,12 +40,12 @@ struct drain_request {
         return coroutine.is_connected() && coroutine == slot;
     }
 
-    asio::cancellation_slot coroutine{}; ///< of the coroutine that awaits it; only compared
-    std::thread::id thread{};            ///< that has got its future
+    asio::cancellation_slot coroutine{}; ///< identifies the awaiting coroutine; only compared
+    std::thread::id thread{};            ///< the thread that has received the drain's future
 };
 
-/// What takes a consumer's deliveries for the program: its handlers, or the calls of an RPC client.
-/// Any function may be empty.
+/// The callbacks of whatever takes a consumer's deliveries for the program: the handlers of `run`,
+/// or an RPC client. Any function may be empty.
 struct consumer_listener {
     std::function<void(consumer_event)> on_event{};
     /// A settlement with `multiple` leaves these deliveries out.
@@ -54,7 +54,8 @@ struct consumer_listener {
     std::function<void(const drain_request&, operation_id, close_callback)> drain{};
     /// False if the operation is not the listener's.
     std::function<bool(operation_id)> cancel{};
-    /// A refused call closes the channel, and a client's consumer then needs only another one.
+    /// True for an RPC client, which publishes on the consumer's channel. If the broker refuses a
+    /// call and closes that channel, a client's consumer continues on a new channel.
     bool makes_calls = false;
 };
 

@@ -114,8 +114,9 @@ class first_copies : public std::enable_shared_from_this<first_copies> {
         };
     }
 
-    /// The broker's answer follows the deliveries that were waiting in the queue. The request needs
-    /// no permission, and changes nothing. On a blocked connection it would time out.
+    /// Sends a request whose answer arrives after the deliveries that were waiting in the queue. A
+    /// repeated basic.qos needs no permission, and changes nothing. It is skipped on a blocked
+    /// connection, where it would time out.
     void make_round_trip() {
         if (consumer_->channel()->owner().machine().blocked())
             return consumer_->queue().push([self = shared_from_this()] { self->stop_waiting(); });
@@ -128,7 +129,8 @@ class first_copies : public std::enable_shared_from_this<first_copies> {
             });
     }
 
-    /// The reject of a saved message makes the broker send the next one.
+    /// Rejecting a saved message makes the broker send the next one, which may need saving too. So
+    /// each hold is followed by another round trip.
     void on_answer() {
         if (!hold().is_on() || consumer_->channel()->reason())
             return stop_waiting();

@@ -16,9 +16,9 @@ void start_new_consumer(std::shared_ptr<consumer_core> consumer,
                         const std::shared_ptr<channel_core>& channel, operation_id operation,
                         close_callback done);
 
-/// Wraps the callback that hands a new consumer to the program, which may crash soon afterwards. If
-/// the first deliveries near the delivery limit, it waits up to 3 s for their copies. A
-/// cancellation only ends that wait.
+/// Wraps the callback that hands a new consumer to the program. The program may crash soon
+/// afterwards, so if the first deliveries are near the delivery limit, the wrapper first waits up
+/// to 3 s until they are saved. A cancellation only ends that wait; the consumer still opens.
 consumer_callback await_first_copies(operation_id operation, consumer_callback done);
 
 } // namespace taskwire::detail

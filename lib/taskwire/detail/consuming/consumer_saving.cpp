@@ -47,7 +47,8 @@ bool consumer_core::is_intercepted(delivery& message) {
     return is_taken;
 }
 
-/// A consumer on demand counts its deliveries, as basic.get does.
+/// Returns true if the saver has taken a delayed task that is not due yet. A consumer on demand
+/// never postpones tasks, because each delivery counts towards its demand, as with basic.get.
 bool consumer_core::is_postponed(delivery& message) {
     if (!options().postpone_early_tasks || !queue_->records().postpones_early_tasks ||
         options().no_ack || options().on_demand || ended_)
@@ -94,7 +95,8 @@ void consumer_core::follow_holds() {
     update_hold();
 }
 
-/// Without a prefetch limit, the hold for another consumer could make this one overflow.
+/// A consumer without a prefetch limit ignores holds unless it has a saver itself. The broker would
+/// keep sending during another consumer's hold, and the buffer could overflow.
 void consumer_core::update_hold() {
     const bool has_limit = !options().no_ack && options().prefetch_count != 0;
     const bool is_holding = delivery_hold::of(*queue_).is_on() && (has_limit || saver_);

@@ -1,5 +1,6 @@
-// The part of consumer_core that reports what no call would: a close that costs unseen messages
-// an attempt, and a consumer that waits in vain.
+// The part of consumer_core that warns of problems for which no call fails: a close that costs
+// unseen messages an attempt, and a consumer that gets no deliveries because its prefetch is used
+// up.
 #include <taskwire/detail/consuming/consumer_core.hpp>
 
 #include <taskwire/detail/session/channel_core.hpp>

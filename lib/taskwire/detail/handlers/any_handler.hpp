@@ -49,9 +49,10 @@ class any_handler {
     bool is_coroutine() const { return invoke_ == nullptr; }
     /// Empty if it takes single deliveries.
     const std::optional<batch_options>& batching() const { return batching_; }
-    /// Where it must run; empty: on the strand.
+    /// The executor on which the handler must run; empty if it runs on the strand.
     const asio::any_io_executor& executor() const { return executor_; }
-    /// Keeps that executor running from the call of `run` on; null on the strand.
+    /// Keeps that executor from running out of work, from the call of `run` on. Null if the handler
+    /// runs on the strand.
     const std::shared_ptr<executor_work>& work() const { return work_; }
 
   private:
@@ -76,7 +77,8 @@ class any_handler {
         target_ = std::make_shared<Handler>(std::move(handler));
     }
 
-    /// A reference, because a coroutine may take its argument by reference.
+    /// Returns a reference and not a copy, because a coroutine may keep a reference to its
+    /// argument.
     template <class Argument>
     static const auto& argument_for(const delivery_span& batch) {
         if constexpr (std::same_as<Argument, const delivery_span&>)
@@ -85,7 +87,8 @@ class any_handler {
             return batch.front();
     }
 
-    /// A wrapper for the observer would cost each delivery another coroutine frame.
+    /// This coroutine also calls the observer, because a separate wrapper would cost each delivery
+    /// another coroutine frame.
     template <class Handler, class Argument>
     static asio::awaitable<void> call(void* target, const handler_observer& observer,
                                       delivery_span batch, [[maybe_unused]] response& answer) {

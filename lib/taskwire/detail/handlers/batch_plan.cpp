@@ -18,8 +18,9 @@ std::uint16_t handler_demand::delivery_count(std::size_t delivery_size) const {
     return static_cast<std::uint16_t>(std::min<std::size_t>(count * handler_count, 65'535));
 }
 
-/// A message can bring its delivery count along from another queue. RabbitMQ 4.3 restarts the other
-/// count at the first return.
+/// A message can bring its delivery count along from another queue. RabbitMQ 4.3 restarts
+/// x-acquired-count at the first requeue, so a value of 1 means that this queue has redelivered the
+/// message only once.
 bool is_crash_suspect(const delivery& message) {
     return message.redelivered() && message.delivery_count() >= 2 && message.acquired_count() != 1;
 }

@@ -104,8 +104,9 @@ class call_queue::job {
         return true;
     }
 
-    /// True if it has queued a delivery of the lookahead. `consumer::run` may complete after the
-    /// report, so the program's object is released before.
+    /// Reports the call's result. Returns true if it has queued the next delivery of the lookahead.
+    /// The program's handler object is released first, because `consumer::run` may complete as soon
+    /// as the report is posted.
     bool end_call(bool was_quick = false) {
         const bool is_finished = !result_.thrown && !handler_->replies() && !handler_->batching();
         handler_ = nullptr;
@@ -214,7 +215,7 @@ std::vector<delivery> call_queue::withdraw_lookahead() {
     return deliveries;
 }
 
-/// The lock keeps each job alive, and so its executor.
+/// While the lock is held, no job can be destroyed, so each job's executor is still valid.
 void call_queue::cancel_coroutines() {
     const std::lock_guard lock{mutex_};
     for (const auto& each : callers_)

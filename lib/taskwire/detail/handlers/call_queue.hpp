@@ -26,28 +26,30 @@ struct call_result {
 
 /// What the handlers' threads have done, in one post to the strand.
 struct call_report {
-    std::vector<delivery> finished;   ///< single deliveries that need only an acknowledgement
-    std::size_t free_count = 0;       ///< of their handlers, those that have not gone on
+    std::vector<delivery> finished; ///< single deliveries that need only an acknowledgement
+    /// Handlers of `finished` that have not taken another delivery.
+    std::size_t free_count = 0;
     std::vector<call_result> results; ///< of all other calls
 };
 
 /// Passes the calls of a handler from the strand to the handler's executor, and reports on them.
 ///
 /// A *job* on that executor takes the oldest queued call. Waking a thread costs more than a quick
-/// handler, so while calls are quick, one job makes several. Another job is then waiting in the
-/// executor, so that a free thread takes over if a call turns out to be slow.
+/// handler, so while calls are quick, one job makes several calls in a row. A spare job then waits
+/// in the executor, so that a free thread takes over if a call turns out to be slow.
 ///
-/// A call that succeeds goes on with the next delivery of the *lookahead*, so its thread does not
-/// wait for the strand.
+/// The *lookahead* holds deliveries that the strand has taken in advance. After a successful call,
+/// the thread continues with the next of these, and need not wait for the strand.
 ///
-/// The strand is the one ordered mailbox for the reports and for the program's operations. A result
-/// joins the last report only if no operation has been posted since. So an acknowledgement never
-/// overtakes the handler's own settlement.
+/// The reports and the program's operations both reach the strand in the order of their posting. A
+/// result is added to the last report only if no operation has been posted since that report. So
+/// the automatic acknowledgement never overtakes a settlement that the handler has made itself.
 /// *Lifetimes*: its jobs keep it alive, also beyond the connection's io_context.
 /// *Thread safety*: the public functions only on the strand.
 class call_queue : public std::enable_shared_from_this<call_queue> {
   public:
-    /// No call goes on once the consumer's end is requested. Handlers' threads post `on_report`.
+    /// The handlers' threads post `on_report` to the strand. Once the consumer's end is requested,
+    /// they take no more deliveries from the lookahead.
     call_queue(std::shared_ptr<const any_handler> handler, const consumer_core& consumer,
                std::function<void()> on_report);
 
@@ -61,7 +63,7 @@ class call_queue : public std::enable_shared_from_this<call_queue> {
     std::size_t extend_lookahead(handler_machine& source);
     std::vector<delivery> withdraw_lookahead();
 
-    /// The oldest one. Call it once for each `on_report`.
+    /// Returns the oldest report. Call it once for each `on_report`.
     call_report take_report();
 
     void cancel_coroutines();

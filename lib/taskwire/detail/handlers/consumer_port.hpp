@@ -22,8 +22,9 @@ struct consumer_status {
     bool has_ended = false;
 };
 
-/// All that a `handler_machine` can ask and do. `handler_driver` connects it to a consumer, and the
-/// simulation to a model. The only input that an action may give the machine is an unstarted call.
+/// The interface through which a `handler_machine` queries and controls its consumer.
+/// `handler_driver` connects it to a real consumer, and the simulation to a model. An action must
+/// not call back into the machine, except for `handler_machine::on_unstarted`.
 struct consumer_port {
     // Questions
     std::function<time_point()> now;
@@ -44,12 +45,14 @@ struct consumer_port {
     std::function<void(delivery_id)> requeue;
     /// Returns a delivery to its queue without a call of the handler.
     std::function<void(const delivery&)> give_back;
-    /// Rejects, skips or copies a message that has failed for good, and tells its caller.
+    /// Rejects, skips or copies a message that will not be retried. If the message is a request,
+    /// its caller gets an error reply.
     std::function<void(const delivery&, failure_action, const std::string& cause,
                        std::uint64_t failure_count)>
         give_up;
     std::function<void(std::uint16_t)> raise_prefetch;
-    /// Subscribes again, so that the deliveries in hand do not count against the prefetch.
+    /// Subscribes again, so that the deliveries that are unsettled now no longer count against the
+    /// prefetch.
     std::function<void()> renew_prefetch;
     /// Asks the broker whether the queue is a stream. `handler_machine::on_probed` follows.
     std::function<void()> probe_queue_type;

@@ -24,7 +24,7 @@ class executor_work::guard {
     asio::any_io_executor tracked_;
 };
 
-/// Resets the guards of a context before that is destroyed.
+/// Resets the guards of an execution context before the context is destroyed.
 class executor_work::registry : public asio::execution_context::service {
   public:
     using key_type = registry;

@@ -12,19 +12,21 @@
 
 namespace taskwire::detail {
 
-/// Was the consumer cancelled or closed on this side, or its connection?
+/// True if this side has cancelled or closed the consumer, or has closed its connection.
 bool is_orderly(const failure& end, const channel_core& channel);
 
 /// Why so many handlers cannot run on this consumer; empty if they can.
 failure refusal_of_run(const consumer_core& consumer, std::uint16_t count,
                        const std::optional<batch_options>& batching);
 
-/// The passwords of URLs in its text are masked, because that is logged, stored and sent.
+/// Describes a handler's exception. Passwords in URLs are masked, because the text is logged,
+/// stored in the failed queue, and sent to callers.
 handler_failure failure_of_handler(const std::exception_ptr& thrown);
 
-/// Connects a `handler_machine` to a consumer and a clock. The APIs only call the handler.
+/// Connects a `handler_machine` to a consumer and a clock. All that is left to each of the three
+/// APIs is to call the handler.
 ///
-/// *Lifetimes*: the consumer's listener refers to it until its destruction.
+/// *Lifetimes*: the consumer's listener refers to the driver until the driver is destroyed.
 /// *Thread safety*: only on the strand.
 class handler_driver : public std::enable_shared_from_this<handler_driver> {
   public:
@@ -38,7 +40,7 @@ class handler_driver : public std::enable_shared_from_this<handler_driver> {
     replier& replies() { return *replier_; }
 
     void set_handlers(std::uint16_t count, const std::optional<batch_options>& batching);
-    /// The caller of a request learns from now on when that is given up.
+    /// From now on, a request that is given up gets an error reply.
     void reply_to_failed_calls() { replies_to_failed_calls_ = true; }
 
     /// False if no call is due.
@@ -52,7 +54,7 @@ class handler_driver : public std::enable_shared_from_this<handler_driver> {
     std::string on_threw(handler_call call, handler_failure thrown);
     /// `pthread_cancel` has ended the handler's thread.
     void on_abandoned(delivery_span batch);
-    /// Ends a call, after its result.
+    /// Frees the handler. Call it after reporting the result of its call.
     void release();
     /// Wakes a waiting handler if a call is due, and sets the timer.
     void advance();

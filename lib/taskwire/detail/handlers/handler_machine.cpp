@@ -8,7 +8,8 @@
 namespace taskwire::detail {
 namespace {
 
-/// The longest wait for a batch to fill up through a subscription that may be a standby.
+/// The longest wait for a batch to fill up while the consumer has two subscriptions. The new one
+/// may be a standby, which gets no deliveries.
 constexpr std::chrono::milliseconds standby_wait_max{1'000};
 /// Limits the memory of the deliveries that are taken ahead.
 constexpr std::size_t lookahead_size_max = std::size_t{64} * 1024;
@@ -32,8 +33,8 @@ void handler_machine::set_handlers(const handler_demand& demand) {
     schedule_.set_demand(demand.delivery_count());
     if (demand.handler_count != 0)
         return;
-    // What waits for a retry in place stays first in the consumer, for a later handler or the
-    // close.
+    // Deliveries that wait for a retry in place go back to the front of the consumer's buffer, for
+    // a later handler or for the close.
     end_pauses(never);
     for (auto& call : std::exchange(repeats_, {}))
         port_.put_back(std::move(call.batch), /*were_seen=*/true);
@@ -79,7 +80,8 @@ bool handler_machine::take_call(handler_call& call) {
     return true;
 }
 
-/// A redelivery may be near its delivery limit, and its saver must know whether it was seen.
+/// A redelivery is never taken ahead. It may be near its delivery limit, and the saver must then
+/// know whether the program has seen it.
 std::optional<delivery> handler_machine::take_ahead() {
     if (ready_.empty() || ready_.front().redelivered() ||
         ready_.front().size() > lookahead_size_max || port_.is_on_hold() ||
@@ -97,7 +99,7 @@ void handler_machine::drop_unstartable() {
         port_.give_back(port_.take());
 }
 
-/// With `no_ack` a message cannot go back, so it gets its calls even after a stop.
+/// With `no_ack`, a message cannot be requeued, so its retries run even after a stop.
 bool handler_machine::has_due_repeat() {
     while (!repeats_.empty()) {
         drop_stale(repeats_.front());
@@ -111,14 +113,15 @@ bool handler_machine::has_due_repeat() {
             std::ranges::for_each(batch, port_.give_back);
             continue;
         }
-        last_batch_count_ = 0; // it would join the halves again
+        last_batch_count_ = 0; // a last batch would merge the halves of a split batch again
         port_.put_back(std::move(batch), /*were_seen=*/true);
     }
     return false;
 }
 
-/// The prefetch is raised only while it is used up and keeps a handler waiting. No delivery can
-/// then cross the change, and their size is known. It stays as it is once the program has set it.
+/// The prefetch is raised only while it is used up and a handler lacks work. At that moment no
+/// delivery is in flight, and the size of the deliveries is known. Once the program has changed the
+/// prefetch itself, the machine leaves it alone.
 void handler_machine::raise_prefetch(const consumer_status& status) {
     if (status.prefetch != outgrown_prefetch_ || status.prefetch >= demand_.delivery_count()) {
         outgrown_prefetch_ = 0;
@@ -127,7 +130,7 @@ void handler_machine::raise_prefetch(const consumer_status& status) {
     if (!status.is_prefetch_used_up || status.is_raising_prefetch || status.has_two_subscriptions ||
         status.is_ending || is_stopped_)
         return;
-    // A crash costs each prefetched message an attempt.
+    // Do not prefetch more while a crash is likely: it costs each prefetched message an attempt.
     if (demand_.batching &&
         (ready_.empty() ? was_last_batch_suspect_ : is_crash_suspect(ready_.front())))
         return;
@@ -143,8 +146,8 @@ void handler_machine::raise_prefetch(const consumer_status& status) {
     port_.raise_prefetch(outgrown_prefetch_);
 }
 
-/// The wait starts no earlier than a handler's return, whose acknowledgements let the broker send
-/// the rest of the batch.
+/// The wait for a full batch starts no earlier than the return of a handler, because only that
+/// handler's acknowledgements let the broker send the rest of the batch.
 bool handler_machine::is_batch_due(const batch_options& batching) {
     const auto status = port_.status();
     if (is_stopped_)
@@ -170,7 +173,7 @@ void handler_machine::on_returned(delivery_span batch) {
     has_last_call_failed_ = false;
     for (const auto& message : batch)
         schedule_.on_success(message.redelivered());
-    if (!is_event_loop_) // else the next crash would cost a suspect another attempt
+    if (!is_event_loop_) // acknowledge a suspect at once, or the next crash costs it an attempt
         port_.acknowledge(batch, demand_.batching && is_crash_suspect(batch.front()));
 }
 

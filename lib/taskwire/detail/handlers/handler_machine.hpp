@@ -15,7 +15,7 @@ namespace taskwire::detail {
 struct handler_call {
     std::vector<delivery> batch;
     std::uint64_t failure_count = 0; ///< of earlier calls with the same deliveries
-    bool is_half = false;            ///< of a batch that has failed
+    bool is_half = false;            ///< the batch is one half of a batch that has failed
 
     bool is_repeat() const { return failure_count != 0 || is_half; }
 };
@@ -29,17 +29,20 @@ struct handler_failure {
 /// Decides when a consumer's handlers are called, and what becomes of their deliveries, for all
 /// three APIs. It does no I/O.
 ///
-/// A free handler asks for a call with `take_call`, reports its result, and then calls `release`.
-/// Deliveries stay with the consumer until then, so a close treats them as unseen. After a failure
-/// the machine may *pause*: it then keeps one handler without work, and it does not matter which.
+/// A free handler asks for a call with `take_call`, reports the result, and then calls `release`.
+/// Deliveries stay in the consumer's buffer until `take_call`, so a close treats them as unseen.
+/// After a failure the machine may *pause*: for a while it runs one handler fewer. A pause is not
+/// tied to a particular handler.
 class handler_machine {
   public:
-    /// An event loop acknowledges its deliveries itself, and pauses only for a retry in place.
+    /// With `is_event_loop`, the program acknowledges its deliveries itself, and the machine pauses
+    /// only before a retry in place.
     handler_machine(consumer_port port, const run_options& options, bool is_event_loop = false);
     handler_machine(const handler_machine&) = delete;
     handler_machine& operator=(const handler_machine&) = delete;
 
-    /// Without any handler, the deliveries that wait for a further call are returned.
+    /// If no handler is left, the deliveries that wait for a retry go back to the consumer's
+    /// buffer.
     void set_handlers(const handler_demand& demand);
     const handler_demand& demand() const { return demand_; }
 
@@ -66,12 +69,13 @@ class handler_machine {
     void on_probed();
     /// The consumer is ending, or the broker has taken deliveries back. All pauses end.
     void on_interrupted();
-    /// The copy of a message that was given up is refused, so the message starts anew.
+    /// The broker has refused the failed-queue copy of a message that was given up. The message is
+    /// requeued, and its attempts start again.
     void on_copy_refused(const delivery& message);
     /// One handler is about to leave, so the next batch does not wait to fill up.
     void hurry_batch() { is_batch_overdue_ = true; }
-    /// The handlers stop, although the consumer goes on. Each gets one last batch, or with
-    /// `finishes_ready` they get all that has arrived.
+    /// Stops the handlers, although the consumer stays open. Each batch handler gets one last
+    /// batch. With `finishes_ready`, the handlers get all deliveries that have arrived.
     void stop(bool finishes_ready = false);
     /// From now on, deliveries go back to their queue instead of to a handler.
     void return_unstarted() { returns_unstarted_ = true; }
@@ -118,10 +122,12 @@ class handler_machine {
     std::size_t last_batch_count_ = 0; ///< that may still start after the stop
     bool returns_unstarted_ = false;
 
-    std::uint16_t outgrown_prefetch_ = 0; ///< the consumer's, while it has to be raised; else 0
-    std::size_t delivery_size_ = 0;       ///< the latest average, while it has to be raised
+    /// The consumer's prefetch while it may be too low for the handlers; otherwise 0.
+    std::uint16_t outgrown_prefetch_ = 0;
+    /// The latest average size of a delivery, measured while the prefetch is too low.
+    std::size_t delivery_size_ = 0;
     bool was_last_batch_suspect_ = false;
-    time_point free_since_{};           ///< any handler, without a break
+    time_point free_since_{};           ///< since when at least one handler has been free
     time_point batch_deadline_ = never; ///< of a partial batch
     bool is_batch_overdue_ = false;
 
@@ -130,8 +136,9 @@ class handler_machine {
     std::deque<handler_call> repeats_; ///< they precede the consumer's deliveries
     requeue_schedule schedule_;
     bool has_last_call_failed_ = false;
-    message_memory returned_counts_; ///< so that the attempts of a message add up when it returns
-    /// A delivery that had arrived by then follows a failed one back to the queue, unhandled.
+    message_memory returned_counts_; ///< the failures of requeued messages, so that attempts add up
+    /// When a retry in place last ended with a requeue. Deliveries that had arrived by then are
+    /// requeued too, without a call, to keep the order. `never` means all deliveries.
     time_point returned_at_ = time_point::min();
 };
 

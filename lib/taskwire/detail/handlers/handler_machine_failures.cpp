@@ -83,8 +83,8 @@ void handler_machine::retry_in_place(handler_call call, std::uint64_t earlier_co
         end_pauses(now);
 }
 
-/// A delivery goes back instead of being retried if the handlers stop, or if its acknowledgement
-/// would soon be late.
+/// A delivery is requeued instead of retried in place if the handlers are stopping, or if the
+/// broker's acknowledgement timeout is near.
 void handler_machine::end_pauses(time_point due_by) {
     const bool is_stopping = is_stopped_ || port_.status().is_ending;
     const auto ended = std::ranges::stable_partition(
@@ -105,8 +105,9 @@ void handler_machine::end_pauses(time_point due_by) {
     }
 }
 
-/// A consumer that stays subscribed after a stop would only get the message again, behind the
-/// others. It leaves it to the close, and so does the reader of a stream.
+/// After a stop, the consumer may still be subscribed, and a requeued message would only come back
+/// to it behind the others. The requeue is then postponed, so that the close normally returns the
+/// message. A delivery from a stream is always left to the close.
 void handler_machine::return_to_queue(const handler_call& call) {
     const auto facts = port_.facts_of(call.batch.front());
     const bool is_ending = port_.status().is_ending;

@@ -43,7 +43,7 @@ class handler_observer {
         try {
             function();
         } catch (...) {
-            if (const auto thrown = std::current_exception()) // `pthread_cancel` abandons it
+            if (const auto thrown = std::current_exception()) // null for `pthread_cancel`
                 observation.end(thrown);
             throw;
         }

@@ -57,7 +57,7 @@ void handler_pool::start(operation_id operation, close_callback done) {
 void handler_pool::open() {
     const strand& home = consumer().get_strand();
     const auto on_end = [self = shared_from_this()](const std::exception_ptr& thrown) {
-        if (thrown) // nothing else throws outside of a handler
+        if (thrown) // only std::bad_alloc is thrown outside of a handler
             self->give_up({std::make_error_code(std::errc::not_enough_memory)});
         --self->loops_left_;
         self->close_if_finished();
@@ -83,7 +83,7 @@ asio::awaitable<void> handler_pool::loop(loop_state& state) {
         driver_->await_call(0, std::move(done));
     };
     call_result result;
-    for (bool must_yield = false; !result_;) { // without yielding, nothing is read and written
+    for (bool must_yield = false; !result_;) { // the loop must yield to let the connection do I/O
         if (std::exchange(must_yield, false) || !driver_->take_call(result.call)) {
             if (driver_->machine().is_exhausted())
                 break;
@@ -139,8 +139,9 @@ void handler_pool::finish_call(call_result& result) {
 
 // --- a handler on another executor
 
-/// It waits for one more post, because a handler may have used the strand by other means than our
-/// operations, such as `co_spawn`.
+/// The report is processed only after one more post to the strand. A handler may have settled its
+/// delivery through `co_spawn` or the like, which `call_queue` does not count as an operation, and
+/// that settlement must run first.
 void handler_pool::on_report() {
     reports_.push_back(remote_->take_report());
     asio::post(consumer().get_strand(), [self = shared_from_this()] {
@@ -183,7 +184,7 @@ void handler_pool::finish_calls(call_report report) {
         if (!finished.empty())
             driver_->machine().on_returned(finished);
         if (free_count != 0 || !results.empty())
-            recall_lookahead(); // it precedes what a free handler would get
+            recall_lookahead(); // the lookahead is older than what a free handler would get
         for (auto& each : results)
             finish_call(each);
     });

@@ -56,7 +56,7 @@ class handler_pool : public std::enable_shared_from_this<handler_pool> {
     void note_end(const failure& why);
 
     handle<consumer_core> from_;
-    close_callback done_; ///< may own the handler's executor, so it is destroyed after that
+    close_callback done_; ///< may own the handler's executor, so it must outlive `handler_`
     std::shared_ptr<any_handler> handler_;
     run_options options_;
     std::shared_ptr<handler_driver> driver_;
@@ -66,7 +66,8 @@ class handler_pool : public std::enable_shared_from_this<handler_pool> {
     std::size_t loops_left_ = 0;
 
     std::shared_ptr<call_queue> remote_; ///< null if the handler runs on the strand
-    std::size_t remote_count_ = 0;       ///< calls and deliveries there, without a result
+    /// Calls and deliveries in `remote_` that have no result yet.
+    std::size_t remote_count_ = 0;
     proto::ring<call_report> reports_;
     bool is_update_due_ = false;
     bool awaits_call_ = false;

@@ -82,8 +82,9 @@ void handler_pool::give_up(failure why) {
     update_soon();
 }
 
-/// The broker's close-ok shows that it has read all acknowledgements. For a client's consumer a
-/// lost channel is no error, here as at any other time.
+/// `run` completes only after the channel's close-ok, which shows that the broker has read all
+/// acknowledgements. For a client's consumer, losing the channel is not an error, even during this
+/// close.
 void handler_pool::close_if_finished() {
     if (is_finished_ || loops_left_ != 0 || remote_count_ != 0 ||
         (!result_ && (reply_count_ != 0 || !driver_->machine().is_exhausted())))

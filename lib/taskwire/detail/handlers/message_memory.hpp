@@ -19,7 +19,7 @@ class message_memory {
             numbers_.clear();
         numbers_[fingerprint_of(message)] = number;
     }
-    /// Also forgets it.
+    /// Returns the number of a redelivered message, and forgets it.
     std::optional<std::uint64_t> recall(const delivery& message) {
         if (numbers_.empty() || !message.redelivered())
             return std::nullopt;

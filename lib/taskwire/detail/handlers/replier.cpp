@@ -74,7 +74,7 @@ void replier::reply_and_settle(const delivery& request, response answer,
     const bool is_settled_first = settles_first(request);
     if (is_settled_first) {
         settle();
-        if (request.channel() != consumer_->channel()->id()) // it comes again
+        if (request.channel() != consumer_->channel()->id()) // stale, and will be redelivered
             return;
     }
     if (const auto fault = publish_reply(*consumer_->channel(), request, std::move(answer)))

@@ -22,14 +22,16 @@ response error_response(std::string_view text);
 /// *Source*: RabbitMQ 3.10, rabbit_direct_reply_to.erl, decode_reply_to_v2.
 bool is_repeated_direct_request(const delivery& request);
 
-/// Sends the replies of a consumer's handler, without confirms. A bad reply must not affect other
-/// requests, so it never closes the channel over and over.
+/// Sends the replies of a consumer's handler, without confirms. A reply that the broker refuses
+/// closes the channel, which affects other requests. This class keeps that from happening again and
+/// again.
 /// *Thread safety*: only on the strand.
 class replier : public std::enable_shared_from_this<replier> {
   public:
     explicit replier(std::shared_ptr<consumer_core> consumer) : consumer_(std::move(consumer)) {}
 
-    /// Both go on the consumer's channel, so that the broker handles them in order.
+    /// Sends the reply and the settlement on the consumer's channel, so that the broker handles
+    /// them in order.
     void reply_and_settle(const delivery& request, response answer,
                           const std::function<void()>& settle);
     /// True for a reply that is larger than any that the broker has accepted so far.
@@ -44,9 +46,10 @@ class replier : public std::enable_shared_from_this<replier> {
     void fail_call(const delivery& request, const failure& refusal);
 
     std::shared_ptr<consumer_core> consumer_;
-    /// No broker is expected to refuse the initial size. Units: bytes.
+    /// The size of the largest reply that the broker has accepted. Any broker is expected to accept
+    /// the initial value. Units: bytes.
     std::size_t accepted_size_ = std::size_t{64} * 1024;
-    bool suspects_replies_ = false; ///< one may have closed the last channel
+    bool suspects_replies_ = false; ///< a reply may have caused the last close of the channel
 };
 
 } // namespace taskwire::detail

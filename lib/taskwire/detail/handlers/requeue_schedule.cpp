@@ -24,7 +24,8 @@ time_point requeue_schedule::add(const delivery& message, bool has_failed_before
         return pause_end;
     }
     defer(message, facts, pause_end, was_early_retry);
-    // If every message fails, a pause keeps the handler from deferring the queue at full speed.
+    // Pause after consecutive failures. Otherwise, if every message fails, the handler would move
+    // the whole queue into the deferred list at full speed.
     const bool pauses = has_failed_before && !was_early_retry && deferred_.size() > 1;
     return pauses ? proto::saturating_add(port_.now(), options_.requeue_pause) : time_point{};
 }
@@ -36,8 +37,9 @@ void requeue_schedule::add_at(delivery_id message, time_point due) {
     hold(message, due);
 }
 
-/// Each of the other deferred deliveries can take up one `requeue_pause`. Holding this one for
-/// twice their sum leaves half of the time to healthy messages.
+/// Each of the other deferred deliveries can keep a handler pausing for one `requeue_pause`. This
+/// delivery is held for twice the sum of those pauses, plus one, so that at least half of the time
+/// is left for healthy messages.
 void requeue_schedule::defer(const delivery& message, const failure_facts& facts,
                              time_point pause_end, bool was_early_retry) {
     const auto pauses = static_cast<std::chrono::milliseconds::rep>(2 * deferred_.size() + 1);

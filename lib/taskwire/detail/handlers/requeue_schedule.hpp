@@ -22,7 +22,8 @@ class requeue_schedule {
     /// The number of deliveries that keeps all handlers busy.
     void set_demand(std::uint16_t count) { demand_ = count; }
 
-    /// Call it for each failure. True if the attempt was an early retry.
+    /// Call it for each failure. Returns true if the attempt counts as an early retry: that of a
+    /// deferred delivery which was requeued ahead of time, because another message had succeeded.
     bool count_early_retry(bool is_redelivered);
     /// Defers a delivery, or else holds it for a pause. Returns the time until which its handler
     /// should pause.
@@ -65,7 +66,7 @@ class requeue_schedule {
     std::uint16_t demand_ = options_.concurrency;
     std::multimap<time_point, delivery_id> paused_; ///< by the time of their requeue
     std::vector<deferred_delivery> deferred_;
-    std::set<delivery_id, delivery_order> held_; ///< of both kinds
+    std::set<delivery_id, delivery_order> held_; ///< the deliveries in `paused_` and `deferred_`
     time_point deadline_ = never;
     std::size_t early_retries_ = 0; ///< requeued before their time, and not handled again yet
     time_point holds_until_{};      ///< the end of the latest pause or deferral

@@ -12,7 +12,9 @@ constexpr std::uint64_t batch_attempts_max = 3;
 constexpr std::array pause_factors{1, 1, 1, 8, 25, 50};
 constexpr std::chrono::milliseconds pause_unit_max{1'000};
 
-/// The queue does not count retries in place, so they stop where its limit would have. 0: never.
+/// The number of attempts after which a message that is retried in place is given up; 0 means
+/// never. The queue does not count retries in place, so this function applies its delivery limit
+/// instead.
 std::uint64_t attempts_of_queue(const run_options& options, const failure_facts& facts) {
     const declared_queue& queue = facts.declared;
     const bool is_uncounted =
@@ -30,7 +32,8 @@ failure_action discarding_action(const failure_facts& facts) {
     return facts.is_stream || facts.is_no_ack ? failure_action::skip : failure_action::reject;
 }
 
-/// The failed queue of a temporary queue would outlive it, and nobody would look there.
+/// What happens to a message after its last attempt. A temporary queue has no failed queue unless
+/// the program names one: the failed queue would outlive it, and nobody would look there.
 failure_action last_action(const failure_facts& facts) {
     const bool is_dead_lettered = facts.declared.has_dead_letter_exchange && !facts.is_no_ack;
     const bool has_failed_queue =
@@ -59,7 +62,8 @@ failure_action plan_failure(const run_options& options, const failure_facts& fac
                : failure_action::requeue;
 }
 
-/// Redeliveries may have failed before, so one of them is the likely cause.
+/// A batch of redeliveries is split at once. Its messages may have failed before, so one of them is
+/// the likely cause.
 bool splits_batch(std::uint64_t failure_count, bool is_permanent, bool is_redelivered) {
     return is_permanent || is_redelivered || failure_count >= batch_attempts_max;
 }

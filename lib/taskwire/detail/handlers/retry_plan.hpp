@@ -13,7 +13,8 @@ namespace taskwire::detail {
 
 /// What limits the time for which a consumer holds a failed delivery.
 struct retry_limits {
-    /// Only a quorum queue has a delivery limit; in another, the counts of a message are copies.
+    /// Only a quorum queue has a delivery limit. In any other queue, a message's delivery counts
+    /// can only have been copied from elsewhere.
     bool may_be_quorum = true;
     std::optional<std::chrono::milliseconds> consumer_timeout{}; ///< if it is known
 };
@@ -30,7 +31,7 @@ struct failure_facts {
     bool names_failed_queue = false;
     bool needs_order = false;
     bool has_free_requeue = false;
-    bool uses_prefetch = false; ///< its subscription goes on
+    bool uses_prefetch = false; ///< its subscription is still active, so it takes up prefetch
     declared_queue declared{};
     retry_limits limits{};
 };
@@ -53,9 +54,11 @@ bool splits_batch(std::uint64_t failure_count, bool is_permanent, bool is_redeli
 /// second or more. A shorter one shortens all pauses in proportion.
 duration grown_pause(const run_options& options, std::uint64_t earlier_count);
 
-/// A failed delivery should be back by then.
+/// The latest time at which a failed delivery should be requeued, to stay well within the broker's
+/// acknowledgement timeout.
 time_point latest_requeue(const delivery& message, const retry_limits& limits);
-/// The end of its retries in place. A stream has no way back, and neither has `no_ack`.
+/// The time at which a delivery's retries in place end. It is `never` for a stream and with
+/// `no_ack`, because such a delivery cannot be requeued.
 time_point latest_retry(const delivery& message, const failure_facts& facts);
 
 /// The first time at which a delivery whose handler fails `now` may be requeued: never before

@@ -63,11 +63,11 @@ class dispatch_queue {
 
     /// Queues a job without waking the loop. After `close` it drops the job and returns false.
     bool post(callback<> job) { return add({std::move(job), false}); }
-    /// Queues a job that the client does not depend on.
+    /// Queues a job that only informs the program, and may be dropped if too many are waiting.
     void post_notification(callback<> job) { add({std::move(job), true}); }
     /// True if jobs wait, and the loop is not running them.
     bool is_due();
-    /// Wakes the loop if jobs are due, once until the next `run`.
+    /// Wakes the loop if jobs are due. Further calls do nothing until the next `run`.
     void wake();
     /// For a loop that watches no descriptor: waits until jobs are due. False if the deadline has
     /// passed, after a stop, and after `close`.

@@ -113,7 +113,8 @@ void loop_consumers::hand_over(entry& consumer, delivery message) {
     });
 }
 
-/// Runs on the loop's thread. A message that could not be saved comes with an earlier tag.
+/// Runs on the loop's thread. Tags do not always ascend: a message that could not be saved is
+/// handed over later than its successors.
 void loop_consumers::call_program(entry& consumer, delivery&& message) {
     if (is_stopped_ || (!consumer.is_no_ack && consumer.channel->why_ended().get()))
         return;

@@ -31,7 +31,7 @@ class loop_consumers {
         std::function<void(const failure&)> on_end;  ///< runs on the strand, after all deliveries
         /// Runs on the strand, to report an exception from `on_delivery`.
         std::function<void(const failure&)> on_exception;
-        std::optional<run_options> retries; ///< if set, the delivery of an exception is settled
+        std::optional<run_options> retries; ///< if set, a delivery whose callback throws is settled
     };
 
     loop_consumers(client_core& client, client_thread& thread) : client_(client), thread_(thread) {}
@@ -39,8 +39,8 @@ class loop_consumers {
     void add(std::uint64_t number, std::shared_ptr<consumer_core> core, handlers program);
     /// Null if the consumer is not open yet, or is finished.
     consumer_core* find(std::uint64_t number) const;
-    /// Like `find`, for a pause or another prefetch. The batch that the loop is working on counts
-    /// as not seen yet, so that a stream does not repeat it.
+    /// Like `find`, before a pause or a change of the prefetch. It marks the batch that the loop is
+    /// working on as not seen yet, so that a stream does not deliver that batch again.
     consumer_core* prepare_change(std::uint64_t number);
     /// The program gets no further delivery. Any thread may call this.
     void stop_handing_over() { is_stopped_ = true; }
@@ -77,7 +77,7 @@ class loop_consumers {
         std::uint64_t finished_tag = 0; ///< `last_seen_tag` after the last whole batch
         bool has_ended = false;
         std::shared_ptr<handler_driver> driver; ///< only with `handlers::retries`
-        // The loop's thread has these while it works on a batch.
+        // While a batch is in progress, only the loop's thread may use the following members.
         std::uint64_t failure_count = 0; ///< of the batch's first delivery
         bool has_ever_thrown = false;
         bool has_thrown = false; ///< the rest of the batch then goes back to the strand

@@ -3,8 +3,9 @@
 
 namespace taskwire::detail {
 
-/// Runs on the loop's thread. The callback may have handed the delivery on, so nothing is settled.
-/// The check waits for the next `dispatch`, because the program may settle in its catch block.
+/// Runs on the loop's thread. The delivery is not settled, because the callback may have passed it
+/// on before throwing. Whether the delivery is still unsettled is checked only in the next
+/// `dispatch`, because the program may settle it in its catch block.
 void loop_consumers::call_and_rethrow(entry& consumer, delivery&& message) {
     const auto id = message.id();
     try {
@@ -29,8 +30,9 @@ void loop_consumers::report_if_unsettled(delivery_id message, const std::string&
         cause + "; its delivery is unsettled; settle it, or set loop_options::on_throw"));
 }
 
-/// Runs on the loop's thread. The callback may move the delivery away before it throws, so a retry
-/// needs a clone. The commands precede the end of the batch, and so that of `consumer`.
+/// Runs on the loop's thread. The callback gets a clone, because it may move from the delivery
+/// before it throws, and a retry needs the original. The posted commands may refer to `consumer`:
+/// they run before the end of the batch, and `consumer` exists at least until then.
 void loop_consumers::call_and_catch(entry& consumer, delivery&& message) {
     const auto failure_count = std::exchange(consumer.failure_count, 0);
     try {

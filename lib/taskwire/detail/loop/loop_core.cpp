@@ -12,7 +12,8 @@ bool is_declaration(method_id method) {
            method == spec::exchange::declare::id || method == spec::exchange::bind::id;
 }
 
-/// These would change what becomes of an earlier message, if they overtook it.
+/// These methods could change the fate of an earlier message if they overtook it, so they wait for
+/// its outcome.
 bool is_destructive(method_id method) {
     return method == spec::queue::unbind::id || method == spec::queue::delete_::id ||
            method == spec::queue::purge::id || method == spec::exchange::unbind::id ||
@@ -103,7 +104,8 @@ void loop_core::await_outcomes(callback<> next) {
     cancel_all_out_of_turn();
 }
 
-/// A request that would only wait for the connection gains nothing by giving up.
+/// Sends the request anyway if the earlier messages have no outcome within the confirm timeout.
+/// During an outage the wait continues, if the request would only wait for the connection next.
 void loop_core::watch_outcomes() {
     step_timer_.expires_at(deadline_after(confirm_timeout_));
     step_timer_.async_wait([this, step = done_step_count()](std::error_code stopped) {
@@ -182,7 +184,8 @@ void loop_core::close(std::chrono::milliseconds drain_timeout) {
     continue_closing();
 }
 
-/// The flush is not left to the client, which knows nothing of the messages that are held back.
+/// This class runs its own flush, because the client does not know the messages that still wait for
+/// an earlier step.
 void loop_core::begin_closing() {
     for (const auto& [step_count, message_count] : message_counts_)
         flush_.add(message_count, client_);
@@ -216,7 +219,7 @@ void loop_core::shut_down(std::chrono::milliseconds drain_timeout) {
     client_->queue().records().on_log = nullptr; // a warning of lost attempts then goes to stderr
     client_->limit_commit_wait(deadline_after(drain_timeout));
     close(drain_timeout);
-    if (client_->queue().records().copies.expired()) // else the disconnect waits for them
+    if (client_->queue().records().copies.expired()) // else the caller waits for the copies too
         flush_.wait([this](std::size_t) { thread_.resume_caller(); });
     client_->wait_closed(0, [this](const failure&) {
         thread_.resume_caller();

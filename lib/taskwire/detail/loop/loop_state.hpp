@@ -10,8 +10,8 @@
 
 namespace taskwire {
 
-/// What the program's loop and the client's thread share. It brings each result to the program's
-/// callback, or else a failure to `on_error` or stderr.
+/// The state that the program's loop and the client's thread share. It passes each result to the
+/// program's callback. A failure without a callback goes to `on_error`, or else to stderr.
 struct loop_client::state {
     using dispatch_queue = detail::dispatch_queue;
     using failure_handler = std::function<void(const failure&)>;
@@ -41,7 +41,8 @@ struct loop_client::state {
         return has_more;
     }
 
-    /// A second loop could run no callback, and would only spin.
+    /// Throws if the client is already dispatching, because a second loop could run no callback and
+    /// would only spin.
     void run_until(time_point deadline, const std::stop_token& token) {
         if (loop.is_running() || is_in_run.exchange(true))
             throw error{detail::failure_with(
@@ -82,7 +83,7 @@ struct loop_client::state {
     template <class Operation, class Argument>
     void change_consumer(consumer_id consumer, Operation operation, Argument argument,
                          callback<const failure&> on_done) {
-        if (!on_done) // other failures come with the consumer's end, which `on_end` reports
+        if (!on_done) // report only an unsupported pause or change; `on_end` gets other failures
             on_done = [this](const failure& fault) {
                 if (fault.code == std::errc::operation_not_supported)
                     report(spec::basic::cancel::name, fault);
@@ -151,7 +152,7 @@ struct loop_client::state {
         detail::print_to_stderr(std::string{subject} + ": " + describe(fault));
     }
 
-    /// `on_error` gets no subject, so the failure itself has to name the queue.
+    /// `on_error` is not told what a failure is about, so the queue's name is added to its text.
     void report_of_consumer(const std::string& queue, const char* event, failure fault) const {
         const auto subject = "the consumer of '" + printable(queue) + "'" + event;
         if (*dispatch_queue::get(on_error)) {

@@ -55,8 +55,9 @@ void flush_timer::on_outcome(bool is_answer) {
         finish(0);
 }
 
-/// A waiter reports the number of messages. Without one, they fail as after any timeout, so that
-/// those which the program does not read are reported.
+/// If a close waits for the flush, it reports the number of dropped messages. Otherwise the
+/// messages fail with an ordinary timeout, so that they are reported if the program does not read
+/// their outcomes.
 void flush_timer::give_up() {
     if (!is_waiting())
         return;
@@ -90,7 +91,8 @@ void print_flush_failure(std::size_t count) {
         print_to_stderr(describe(fault));
 }
 
-/// The result is taken behind the handlers of the last outcomes, which may discard them.
+/// The close's result is computed only after the handlers of the last outcomes have run, because
+/// those handlers may drop a failure unread.
 close_report::close_report(completion_queue& queue, failure_source source, close_callback done) {
     const auto dropped_count = std::make_shared<std::size_t>(0);
     on_flushed = [dropped_count](std::size_t count) { *dropped_count = count; };

@@ -38,14 +38,14 @@ class flush_timer {
           timer_(queue.get_strand()) {}
 
     bool is_waiting() const { return rule_.is_waiting(); }
-    /// After `request_stop`, the owner adds each new message.
+    /// True after `request_stop`. The owner must then `add` each new message to the flush.
     bool is_stopping() const { return records_.stop_time.has_value(); }
     /// Waits for `count` further messages. This object must live as long as `owner`.
     void add(std::size_t count, std::weak_ptr<void> owner);
     /// Calls back when the flush has ended; at once if there is none. `done` may be empty.
     void wait(flush_callback done);
     void on_outcome(bool is_answer);
-    /// The broker has answered any message, even one that was given up.
+    /// Call it whenever the broker answers a message, even one that a flush has given up.
     void on_answer() {
         if (records_.stop_time) [[unlikely]]
             records_.stop_time->on_answer(now());

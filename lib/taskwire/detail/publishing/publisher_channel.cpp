@@ -16,15 +16,17 @@ void publisher_core::bind(std::shared_ptr<channel_core> channel) {
     arm_timer();
 }
 
-/// What is never confirmed takes room until its channel closes, so a client's publisher then gets
-/// another one.
+/// Messages that are never confirmed take up room in the window until their channel closes. So if
+/// all unconfirmed messages are overdue, a client's publisher replaces its channel.
 void publisher_core::leave_silent_channel() {
     if (keeper_.on_unbound && window_.is_overdue() && is_writable())
         channel_->owner().close_channel(channel_->id());
 }
 
-/// Each channel takes a message with it, so that this ends; but a broker that closes them before
-/// they are used would keep us busy for ever. If the connection is lost, all publishers get one.
+/// Asks for a new channel after a pause; it is used when the last channel closed before its first
+/// message. Other closes need no pause, because each one counts against a message, which ends the
+/// cycle. A broker that closes unused channels would cause a busy loop. If the connection is lost
+/// during the pause, the client's recovery provides the channel.
 void publisher_core::ask_for_channel(const std::shared_ptr<channel_core>& after) {
     again_.expires_after(pause_.next());
     again_.async_wait([self = shared_from_this(), after](std::error_code stopped) {
@@ -60,7 +62,7 @@ void publisher_core::on_closed() {
     const auto last = std::exchange(channel_, nullptr);
     const auto text = describe(why);
     tell_outcomes(why.code, text, text, /*is_blamed=*/true);
-    if (ended_) // before the channel: its client was closed
+    if (ended_) // the publisher ended before its channel, because its client was closed
         return wake();
     const bool may_reopen = window_.was_size_refused() && !was_unused && !last->owner().has_ended();
     if (!(keeper_.on_unbound || may_reopen) || is_closing_ || is_drained_to_close())

@@ -23,7 +23,8 @@ void publisher_core::add_to_flush(entry& message) {
 }
 
 void publisher_core::drop_messages(const failure& cause) {
-    const auto self = shared_from_this(); // it may end, and its client then drops it
+    // The publisher may end here, and its client then drops it.
+    const auto self = shared_from_this();
     const std::string when =
         cause.reason ? " until " + cause.reason->text : std::string{" before the publisher ended"};
     window_.cancel_all();
@@ -38,8 +39,9 @@ void publisher_core::close(operation_id operation, close_callback done) {
     close_when_drained(operation, std::move(report.on_closed));
 }
 
-/// A client's publisher goes on for as long as the client does, which flushes it at its own end. So
-/// its messages must not keep that end from starting.
+/// A client's publisher keeps publishing for as long as the client lives, and the client flushes it
+/// when it closes. So a publisher with unconfirmed messages drops `held`, which would keep the
+/// client from starting to close.
 void publisher_core::release(std::shared_ptr<void> held) {
     const bool belongs_to_client = static_cast<bool>(keeper_.on_unbound);
     if (belongs_to_client && window_.awaited_count() != 0)

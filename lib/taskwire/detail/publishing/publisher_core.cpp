@@ -17,7 +17,8 @@ publish_outcome refused(std::error_code why) {
     return publish_outcome{kind::refused, why, why.message()};
 }
 
-/// The broker's text names the size of the first oversized message, but refuses all of them.
+/// The broker's text gives the size of the first oversized message, but all oversized messages fail
+/// with that text. This function inserts the size of `message` instead.
 std::string with_own_size(std::string text, const outgoing* message) {
     constexpr std::string_view label = "message size ";
     if (auto at = text.find(label); at != std::string::npos && message != nullptr) {
@@ -130,7 +131,8 @@ void publisher_core::publish(outgoing message, operation_id operation, outcome_c
     keep_and_send(std::move(kept), head, operation, std::move(done));
 }
 
-/// `head` is that of the message. In the form of structs, it need not be decoded.
+/// `head` is the head of `message`. The caller passes it because it may still have the original
+/// structs, which saves decoding them again.
 void publisher_core::keep_and_send(std::unique_ptr<outgoing> message,
                                    const proto::message_head& head, operation_id operation,
                                    outcome_callback&& done) {
@@ -187,7 +189,8 @@ void publisher_core::send_waiting() {
     close_if_drained();
 }
 
-/// After `request_stop`, one message may wait in the window, so that its flush limits the wait.
+/// After `request_stop`, a publisher without unconfirmed messages is ready even if it cannot send.
+/// The next message then waits in the window, where the flush timeout limits the wait.
 bool publisher_core::is_ready() const {
     return admits(0) ||
            (flush_.is_stopping() && !is_flushed_by_owner_ && window_.awaited_count() == 0);
@@ -269,8 +272,9 @@ void publisher_core::on_settled(const proto::event::settled& settled) {
     send_waiting();
 }
 
-/// Messages without an answer end with `code`; the text depends on whether they were sent.
-/// `is_blamed`: the broker does not accept those that are refused.
+/// Completes the messages that have an outcome. Those without an answer from the broker fail with
+/// `code`, and with the text `if_sent` or `if_not`. `is_blamed` means that the refused messages are
+/// themselves the cause of the refusal.
 void publisher_core::tell_outcomes(std::error_code code, std::string_view if_sent,
                                    std::string_view if_not, bool is_blamed) {
     const auto outcome_of = [&](const proto::publish_window::ended& message) {
@@ -345,7 +349,7 @@ void publisher_core::end(failure why) {
 /// One timer for all messages.
 void publisher_core::arm_timer() {
     if ((timer_armed_ && !window_.is_probing()) ||
-        ended_) // only a probe moves the deadline forward
+        ended_) // only a size probe can make the deadline earlier
         return;
     const auto next = window_.deadline();
     if (next == never || (timer_armed_ && timer_.expiry() <= next))

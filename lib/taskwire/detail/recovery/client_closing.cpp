@@ -36,8 +36,8 @@ bool client_core::flush(flush_scope scope, flush_callback done) {
     return true;
 }
 
-/// A `flush_timeout` of zero only lets a close abandon the messages. Here it would fail every
-/// message of the last handler.
+/// A `flush_timeout` of zero means that a close does not wait for messages. It is not applied after
+/// a stop request, where it would fail every message that the last handler publishes.
 void client_core::on_stop_requested() {
     auto& shared = queue_->records();
     if (shared.flush_timeout <= std::chrono::milliseconds::zero())
@@ -83,7 +83,7 @@ void client_core::close_at_once(operation_id operation, close_callback done) {
         wait_closed(operation, [this, done = std::move(done)](const failure& cancelled) mutable {
             if (cancelled)
                 return done(cancelled);
-            // Behind the handlers of the last outcomes, which may discard them.
+            // Queued after the handlers of the last outcomes, which may drop a failure unread.
             queue_->push([self = shared_from_this(), done = std::move(done)]() mutable {
                 done(self->take_close_result());
             });
@@ -94,7 +94,8 @@ void client_core::close_at_once(operation_id operation, close_callback done) {
         stop_after_copies();
 }
 
-/// The copies come last, because the consumers go on during the other delays.
+/// The copies are flushed last, because the consumers keep running during the other delays and may
+/// add copies.
 void client_core::stop_after_copies() {
     if (const auto copies = queue_->records().copies.lock(); copies && !has_ended())
         copies->flush([self = shared_from_this()] { self->stop(); });
@@ -102,7 +103,8 @@ void client_core::stop_after_copies() {
         stop();
 }
 
-/// Only the first close reports messages, although the program may drop their outcomes later.
+/// Only the first close reports failed messages, even if the program drops further outcomes unread
+/// after that.
 failure client_core::take_close_result() {
     if (std::exchange(has_reported_close_, true))
         return close_failure();

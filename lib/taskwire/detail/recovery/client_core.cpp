@@ -109,7 +109,8 @@ void client_core::execute(const restoration_action::connect& /*action*/) {
     });
 }
 
-/// The program's callbacks and the client's status describe only the first connection.
+/// The program's callbacks and the client's status describe only the main connection, so the second
+/// session does not use them.
 std::shared_ptr<session> client_core::make_second_session() const {
     auto options = options_.connect;
     options.endpoints = {options_.connect.endpoints[restoration_.endpoint()]};
@@ -136,7 +137,7 @@ void client_core::on_attempted(const failure& result) {
     if (!fault || fault.code == errc::login_refused)
         secret_.end_login(!fault);
     if (fault) {
-        if (!has_ended()) // else we have ended the attempt
+        if (!has_ended()) // else the client has aborted the attempt itself
             notify_outage();
         restoration_.on_connect_failed(fault, is_verification_failure(fault.code), now());
         return execute_actions();
@@ -274,9 +275,9 @@ void client_core::facts(callback<const failure&, broker_facts> done) {
     done({}, session_->facts());
 }
 
-/// The next login takes the new secret also when the connection is lost before the answer, or was
-/// lost already: the old one may have expired by then. One that the broker has refused is
-/// forgotten.
+/// The next login uses the new secret even if the connection is lost before the answer, or was lost
+/// already, because the old secret may have expired by then. A secret that the broker has refused
+/// is not kept.
 void client_core::update_secret(proto::encoded_method method, operation_id operation,
                                 close_callback done) {
     proto::credentials renewed; // wipes its copies
@@ -326,7 +327,8 @@ void client_core::wait_written(close_callback done) {
     if (!session_)
         return done({});
     session_->prepare_last_write();
-    // Behind the handlers by which work queues publish the tasks that this has released.
+    // Queued, because work queues publish from queued handlers, and `prepare_last_write` may have
+    // made room for their tasks.
     queue_->push(
         [of = session_, done = std::move(done)]() mutable { of->wait_processed(std::move(done)); });
 }

@@ -23,8 +23,9 @@ namespace taskwire::detail {
 struct callback_host;
 class session;
 
-/// The core of a client: it opens one session after another, and restores on each the recorded
-/// topology, then publishers and consumers. `restoration` decides all of that; this class does it.
+/// The core of a client. It opens one session after another. On each session it restores the
+/// recorded topology, and then the publishers and consumers. `restoration` makes these decisions,
+/// and this class executes them.
 ///
 /// *Lifetimes*: kept alive by its pending operations. When the io_context destroys these, all
 /// handlers that wait for the client are destroyed too, uncalled.
@@ -75,7 +76,7 @@ class client_core : public std::enable_shared_from_this<client_core> {
     void facts(callback<const failure&, broker_facts> done);
     void update_secret(proto::encoded_method method, operation_id operation, close_callback done);
 
-    /// Ends the pause of recovery, if there is one.
+    /// If recovery is waiting between two attempts to connect, makes the next attempt now.
     void retry_now();
     /// Reconnects to the next host if this client is connected to `host`. Call it when another
     /// client gets no confirms from that host.
@@ -94,13 +95,15 @@ class client_core : public std::enable_shared_from_this<client_core> {
     void release(const std::shared_ptr<void>& /*held*/);
     /// Calls back with the reason once it has ended for good.
     void wait_closed(operation_id operation, close_callback done);
-    /// The program is about to end: from now on, every message is flushed, within a shared time.
+    /// The program is about to end. From now on, each message is flushed as soon as it is
+    /// published, and all flushes share one time limit; see `proto::shared_flush_time`.
     void on_stop_requested();
     using flusher = std::function<void(flush_scope, flush_callback)>;
-    /// Makes `close` call back, and then wait for `allow_close`. Until then `flush` calls
+    /// Lets the caller finish its work before the client closes: `close` calls `on_closing`, and
+    /// then waits for `allow_close`. Until `allow_close`, each `flush` of the client also calls
     /// `flush_owner`.
     void delay_close(operation_id operation, close_callback on_closing, flusher flush_owner);
-    /// `close` reports `unfinished`, if that is a failure.
+    /// Ends a `delay_close`. If `unfinished` is a failure, `close` reports it.
     void allow_close(operation_id operation, const failure& unfinished);
     /// Calls back when the socket has taken all queued output, or there is no connection.
     void wait_written(close_callback done);
@@ -190,7 +193,7 @@ class client_core : public std::enable_shared_from_this<client_core> {
     std::map<operation_id, flusher> close_delays_;
     std::optional<operation_id> closing_; ///< the last call of `close`
     failure unfinished_;
-    std::size_t dropped_count_ = 0; ///< of messages, by the flush of a `close`
+    std::size_t dropped_count_ = 0; ///< the messages that the flush of a `close` has given up
     bool has_reported_close_ = false;
     waiters<> close_waiters_;
 };

@@ -31,7 +31,7 @@ void log_event(completion_queue& to, const client_event::completed& event) {
     log_refusals(to, log_level::error, "not restored: ", event.failures);
 }
 
-/// Follows the first of `count` items.
+/// The text that follows the first of `count` items: " (and 2 more)".
 std::string mention_others(std::size_t count) {
     return count == 1 ? "" : " (and " + std::to_string(count - 1) + " more)";
 }
@@ -81,11 +81,12 @@ void client_core::warn_of_deletion(const std::string& queue) const {
     const auto text =
         "queue '" + queue + "' was deleted, so messages may be missing; declaring it again";
     log(*queue_, log_level::warning, text);
-    if (!options_.connect.on_log) // no event tells of it
+    if (!options_.connect.on_log) // even with `on_event`, because no event reports a deletion
         print_to_stderr(text);
 }
 
-/// Queued with the completions: deliveries of the lost connection may still be among them.
+/// The event goes through the completion queue, so that it follows any deliveries of the lost
+/// connection that are still queued there.
 void client_core::execute(restoration_action::report& action) {
     any_client_event& event = action.event;
     if (auto* recovered = std::get_if<client_event::recovered>(&event)) {

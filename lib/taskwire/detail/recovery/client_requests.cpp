@@ -265,8 +265,8 @@ bool client_requests::is_intercepted(const std::string& queue, const proto::even
 }
 
 /// Releases a basic.get channel once it has no request in flight and no unsettled delivery. While
-/// the broker may hold its settlements back, it serves only its own queue: a refusal would drop
-/// them.
+/// the broker may still hold the channel's settlements back, the channel stays reserved for its
+/// queue: a refused request of another kind would close it, and those settlements would be lost.
 void client_requests::leave_getter(proto::channel_id id, bool is_sound) {
     const auto found = getters_.find(id.epoch);
     const auto& machine = client_.session_->machine();

@@ -58,7 +58,7 @@ void restoration::on_opened(const proto::connection& connection, bool needs_exch
 }
 
 void restoration::on_connect_failed(const failure& fault, bool is_fatal, time_point now) {
-    if (has_ended()) // then we have ended the attempt
+    if (has_ended()) // the client has aborted the attempt itself
         return;
     last_fault_ = fault;
     advance(proto::recovery_event::connect_failed{reason_of(fault), is_fatal}, now);

@@ -25,22 +25,25 @@ class connection;
 
 namespace taskwire::detail {
 
-/// Decides how a client gets back what it had after a lost connection. It has no socket and no
-/// clock: after each event, execute what `poll` returns, and call `on_deadline` at `deadline`.
+/// Decides how a client restores its topology, publishers and consumers after a lost connection. It
+/// has no socket and no clock: after each event, execute what `poll` returns, and call
+/// `on_deadline` at `deadline`.
 ///
 /// `proto::recovery` decides when and where to connect. On the new connection, a *pass* restores
-/// the topology one step at a time, and then the *members*: publishers first, then consumers. What
-/// the broker refuses for a while is put off, and further passes try it again. When those
-/// have ended, *rebinding* passes go on for the bindings whose exchange is still missing.
+/// the topology one step at a time, and then the *members*: publishers first, then consumers. If
+/// the broker refuses something temporarily, the pass skips it, and further passes try it again.
+/// After the last of those, *rebinding* passes keep trying the bindings whose exchange is still
+/// missing.
 ///
-/// A consumer that *heals* its deleted queue gets a further pass on the same connection. The first
-/// pass checks such a queue before it declares it, so that a deletion during the outage is
-/// reported.
+/// A consumer with `on_cancel::declare_again` *heals* its queue: if the queue is deleted, a further
+/// pass on the same connection declares it again. The first pass on a new connection checks whether
+/// such a queue exists before declaring it, so that a deletion during the outage is reported.
 ///
 /// A request to a durable classic queue on a crashed node blocks its channel for 60 s: the queue is
-/// *silent*. A slow broker looks the same, and there the queue may not exist yet. So a silent
+/// *silent*. A slow broker looks the same, but there the queue may not exist yet, so a silent
 /// declaration is never skipped. It is repeated with no-wait, which creates a missing queue but
-/// does not contact an existing one. The pass ends without the consumers of silent queues.
+/// does not contact an existing one. The pass ends without waiting for the consumers of silent
+/// queues.
 ///
 /// *Lifetimes*: the connection is borrowed from `on_opened` until `on_lost`. Answers on it must
 /// come before `on_lost`, or not at all.
@@ -65,7 +68,8 @@ class restoration {
     void on_unbound(member_id id);
     /// A consumer that heals its queue was refused, and has lost its channel: the queue is gone.
     void on_queue_missing(member_id id, time_point now);
-    /// Such a consumer has subscribed again, to a queue that may be a new one without bindings.
+    /// A consumer that heals its queue has subscribed again. Another program may have recreated the
+    /// queue meanwhile, so the queue may lack its bindings.
     void on_bindings_in_doubt(member_id id, time_point now);
     /// A consumer sends its first basic.consume.
     void on_begun(member_id id);
@@ -132,7 +136,8 @@ class restoration {
     struct publisher {
         bool is_new = true; ///< it has never started
     };
-    /// Which queue a step asks for with a passive declaration.
+    /// Why a step declares a queue passively: to see whether one of the `former_queues` is gone, or
+    /// whether the queue of a healing consumer still exists.
     enum class queue_check : std::uint8_t { none, former, healed };
     /// The step whose answer is due.
     struct step {
@@ -203,16 +208,16 @@ class restoration {
 
     member_id last_member_ = 0;
     std::map<member_id, publisher> publishers_;
-    std::set<member_id> awaited_publishers_; ///< by this pass; they may have ended
+    std::set<member_id> awaited_publishers_; ///< this pass waits for them, even if they have ended
     consumer_states consumers_;
-    std::map<member_id, proto::channel_id> request_channels_; ///< the last of `on_member_request`
+    std::map<member_id, proto::channel_id> request_channels_; ///< from each member's last request
 
     // the outage
     bool has_been_ready_ = false;
     std::size_t endpoint_ = 0;
     std::uint64_t loss_count_ = 0;
     time_point lost_at_{};
-    time_point warn_at_ = never;  ///< of the present outage
+    time_point warn_at_ = never;  ///< when to warn that the present outage is long
     time_point retry_at_ = never; ///< the timer of `recovery_`
     failure last_fault_;
     unsigned interrupted_pass_count_ = 0;

@@ -13,7 +13,8 @@ namespace taskwire::detail {
 /// Identifies a publisher or a consumer of a client. Ids ascend from 1.
 using member_id = std::uint64_t;
 
-/// What `restoration` asks of its owner. A comment names the event that answers the action.
+/// What `restoration` asks its owner to do. Where a comment names a function such as `on_opened`,
+/// the owner reports the action's result by calling that function of `restoration`.
 namespace restoration_action {
 
 /// `on_opened` or `on_connect_failed`
@@ -33,7 +34,7 @@ struct send_step {
     /// Send this queue.declare with no-wait, and then a basic.qos, whose reply is the answer.
     bool is_no_wait = false;
 };
-/// Opens a channel, to see whether the broker still does that. `on_probe`
+/// Opens a channel, only to test whether the broker still opens channels. `on_probe`
 struct open_probe {
     std::uint64_t number = 0;
 };
@@ -56,8 +57,9 @@ struct start_consumer {
     member_id id = 0;
     proto::channel_id channel;
     bool is_new = false; ///< the program has just opened it
-    /// Send a passive queue.declare first, which takes the wait for a silent queue. A basic.consume
-    /// that succeeded after its timeout would receive messages on a closing channel.
+    /// Send a passive queue.declare first, so that this request is the one that blocks if the queue
+    /// is silent. A basic.consume that succeeded after its timeout would receive messages on a
+    /// closing channel.
     bool awaits_queue = false;
 };
 struct confirm_consumer {
@@ -85,10 +87,11 @@ struct end_member {
 struct report {
     any_client_event event;
 };
-/// The user may not bind the guard of an auto-delete exchange.
+/// The user lacks the permission to bind the guard that protects an auto-delete exchange during a
+/// recovery; see `proto::topology::set_exchange_guards`.
 struct warn_of_unguarded {
     std::string exchange;
-    bool has_failed = false; ///< the broker has failed on that exchange
+    bool has_failed = false; ///< the broker has answered with an internal error
 };
 /// Several recoveries in a row have lost their connection before they finished.
 struct warn_of_interruptions {

@@ -14,14 +14,18 @@ namespace {
 /// How long a copy waits for a connection, and for its confirm: half of RabbitMQ's default
 /// acknowledgement timeout.
 constexpr std::chrono::minutes copy_wait_max{15};
-/// Delayed tasks come back every ten seconds before they are due.
+/// In the last minute of its delay, a task comes back every ten seconds. This time is longer, so
+/// that the connection stays open in between.
 constexpr std::chrono::seconds writer_idle_time{15};
-/// The broker logs each refusal, and a program may requeue its message hundreds of times a second.
+/// For this long after a refusal, further copies to the same queue fail without being sent. The
+/// broker logs each refusal, and a program may requeue its message hundreds of times a second.
 constexpr std::chrono::seconds refusal_time{5};
-/// After a lost connection or a deleted queue, either of which the copy may have caused.
+/// How often a copy is retried after a lost connection or a deleted queue. The number is limited
+/// because the copy itself may be the cause.
 constexpr unsigned copy_retry_max = 3;
 
-/// The consumers' prefetch limits the copies.
+/// The publisher needs no limits on waiting messages, because the consumers' prefetch already
+/// limits the number of copies.
 constexpr publisher_options copy_publishing{
     .waiting_count_max = std::numeric_limits<std::uint32_t>::max(),
     .waiting_bytes_max = std::numeric_limits<std::size_t>::max() / 2,
@@ -70,8 +74,9 @@ void copy_writer::write(std::shared_ptr<const delivery> message, std::shared_ptr
     advance();
 }
 
-/// Makes the callback of a preparing step. It calls `next` outside of the session's transition,
-/// unless the writer has left that session by then.
+/// Makes the callback for a step that prepares a connection, a queue or a publisher. It queues
+/// `next`, so that `next` does not run inside a state transition of the session. `next` is skipped
+/// if the writer no longer uses that session.
 template <class Function>
 auto copy_writer::on_step_end(const Function& next) {
     is_preparing_ = true;
@@ -127,8 +132,9 @@ void copy_writer::connect() {
                     }));
 }
 
-/// If the delivery's connection is gone too, the broker is probably down, and may have discarded
-/// the message. A client then keeps trying, because it has the only copy.
+/// Falls back to the connection on which the message was delivered. If that connection is gone too,
+/// the broker is probably down, and may have discarded the message. A client then keeps trying to
+/// connect, because it has the only copy.
 void copy_writer::on_connect_failed(const failure& fault) {
     const bool may_reconnect = std::exchange(owns_session_, false);
     const job& first = *waiting_.front();
@@ -160,7 +166,8 @@ void copy_writer::check_queue(const std::string& queue) {
                             }));
 }
 
-/// A retry queue with other arguments could lose a task.
+/// An existing queue with other arguments is accepted as a failed queue, but not as a retry queue,
+/// where it could lose a task.
 void copy_writer::declare_queue(const copy_order& order) {
     const auto on_answer = [this, queue = order.target.name(),
                             is_strict = order.needs_planned_arguments](const failure& fault) {
@@ -273,7 +280,7 @@ void copy_writer::give_up_and_disconnect() {
     disconnect([] {});
 }
 
-/// A blocked connection would not get an answer to its close.
+/// A blocked connection is dropped, because the broker would not answer its close.
 void copy_writer::disconnect(callback<> done) {
     timer_.cancel();
     is_preparing_ = false;

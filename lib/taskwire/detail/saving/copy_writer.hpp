@@ -26,7 +26,8 @@ class delivery_saver;
 /// Where a message is copied to, and how.
 struct copy_order {
     task_format::planned_queue target;
-    /// Otherwise an existing queue is used as it is.
+    /// If true, the target must have exactly the planned arguments. If false, any existing queue of
+    /// that name is used.
     bool needs_planned_arguments = false;
     std::function<task_format::task_copy(const spec::basic::properties&, std::string_view id,
                                          std::string_view login)>
@@ -36,18 +37,20 @@ struct copy_order {
 /// Publishes copies to failed and retry queues as the worker does, for all consumers of a client or
 /// of a plain connection. It declares a queue that is missing.
 ///
-/// A client's copies take a second connection, because a resource alarm blocks a connection that
-/// publishes, and its acknowledgements with it. That connection exists only while it is needed. If
-/// there can be none, the copies take the connection of their delivery.
+/// A client publishes its copies on a second connection, because a resource alarm blocks a
+/// connection that publishes, including that connection's acknowledgements. The second connection
+/// exists only while it is needed. If it cannot be opened, a copy uses the connection on which its
+/// original was delivered.
 /// *Lifetimes*: kept alive by its users, and by its timer while it has a connection.
 /// *Thread safety*: only on the strand.
 class copy_writer final : public pending_copies, public std::enable_shared_from_this<copy_writer> {
   public:
-    /// The one writer of all that share this queue.
+    /// Returns the writer of the client or connection that owns `queue`, and creates it if
+    /// necessary.
     static std::shared_ptr<copy_writer> shared_by(completion_queue& queue);
     explicit copy_writer(completion_queue& queue);
 
-    /// `flush` and `give_up` begin with the users.
+    /// Registers a saver. `flush` and `give_up` call all savers before the writer disconnects.
     void add_user(std::weak_ptr<delivery_saver> user);
     /// Calls back, outside of any transition, when the copy is confirmed or cannot be made.
     /// `origin` has delivered the message.
@@ -98,7 +101,7 @@ class copy_writer final : public pending_copies, public std::enable_shared_from_
     std::map<std::string, refusal> refusals_; ///< the last one of each target
     std::deque<job_ptr> waiting_;
     std::size_t unconfirmed_count_ = 0;
-    bool is_preparing_ = false; ///< a connection or a publisher for the first waiting job
+    bool is_preparing_ = false; ///< setting up a connection or publisher for the first job
     bool has_ended_ = false;
     asio::steady_timer timer_; ///< until the next attempt to connect, or the next idle check
     proto::growing_pause pause_{std::chrono::milliseconds{100}, std::chrono::seconds{5}};

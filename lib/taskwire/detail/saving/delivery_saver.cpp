@@ -15,14 +15,16 @@
 namespace taskwire::detail {
 namespace {
 
-/// After this time without a confirm, the consumer goes on beside its unsettled copies,
-/// unless one is urgent.
+/// If no copy is confirmed for this long, the hold ends and deliveries resume, while the originals
+/// stay unsettled. An urgent copy keeps the hold in force.
 constexpr std::chrono::seconds copy_hold_time{3};
-/// With so many late copies, it takes no further deliveries in their place.
+/// With this many overdue copies, the consumer stops renewing its prefetch to make room for further
+/// deliveries.
 constexpr std::size_t overdue_count_max = 1'000;
 constexpr std::size_t stored_error_size_max = 1'024;
-/// With longer names of the queue and the virtual host, the broker cuts the type from its refusal
-/// of a probe. If they are not ASCII, RabbitMQ 4 then even closes the connection.
+/// The queue's type is probed only if the names of the queue and the virtual host fit this size
+/// together. With longer names, the broker truncates its refusal before the type. If such names are
+/// not ASCII, RabbitMQ 4 even closes the connection.
 constexpr std::size_t probed_names_size_max = 140;
 
 std::string attempts_text(std::uint64_t count) {
@@ -67,7 +69,8 @@ delivery_saver::delivery_saver(completion_queue& queue, std::string queue_name,
       flush_(queue, [this](const failure&) { give_up(); }),
       lifetime_(queue.get_strand(), never) {}
 
-/// An owner that has stopped waiting for its close can be destroyed on any thread.
+/// The hold is released through the strand, because this destructor can run on any thread if the
+/// owner has stopped waiting for its close.
 delivery_saver::~delivery_saver() {
     if (is_holding_)
         post_to(queue_->get_strand(), [queue = queue_] { delivery_hold::of(*queue).release(); });
@@ -138,7 +141,7 @@ std::optional<settle_result> delivery_saver::before_settlement(delivery_id messa
         forget(original);
         return std::nullopt;
     }
-    if (original.has_free_requeue()) { // its copy was refused, and is tried again when it returns
+    if (original.has_free_requeue()) { // its copy was refused; the next delivery tries again
         original.channel->send(spec::basic::nack{message.delivery_tag, false, true});
         forget(original);
     } else {
@@ -262,7 +265,7 @@ void delivery_saver::on_written(delivery_id message, const failure& fault) {
     if (found == entries_.end() || found->second.step != state::copying)
         return;
     const bool is_progress =
-        found->second.holds() || holding_count_ == 0; // else it prolongs a hold
+        found->second.holds() || holding_count_ == 0; // other copies must not prolong a hold
     is_overdue_ = is_overdue_ && !is_progress;
     if (fault)
         on_refused(found->second, fault);
@@ -274,7 +277,8 @@ void delivery_saver::on_written(delivery_id message, const failure& fault) {
     continue_closing();
 }
 
-/// A close discards a dead letter anyway, and a reject would make the broker send the next one.
+/// Settles the original. During a close, a dead letter that is over the limit is left unsettled:
+/// the close discards it anyway, and a reject would make the broker send the next one.
 void delivery_saver::on_confirmed(entry& original) {
     const auto tag = original.message->delivery_tag();
     const auto saved = "a message " + std::string{original.is_given_up ? "to '" : "in '"} +
@@ -302,7 +306,8 @@ void delivery_saver::on_confirmed(entry& original) {
     forget(original);
 }
 
-/// A message that can afford a requeue goes to the program like any other.
+/// If the copy is refused, the message goes to the program after all. The saver keeps tracking it
+/// only if one more requeue could discard it.
 void delivery_saver::on_refused(entry& original, const failure& fault) {
     if (original.delay)
         return on_delay_refused(original, fault);
@@ -365,13 +370,15 @@ void delivery_saver::update_hold() {
         holds ? delivery_hold::of(*queue_).acquire() : delivery_hold::of(*queue_).release();
 }
 
-/// During a hold, further deliveries could only lose attempts.
+/// Asks the owner to free its prefetch. That is skipped while an urgent copy holds all deliveries
+/// back, because further deliveries could not be handled, and a crash would cost them an attempt.
 void delivery_saver::make_room() const {
     if (!is_closing_ && urgent_count_ == 0 && taken_count() < overdue_count_max)
         owner_.on_overdue();
 }
 
-/// Copies that are added while others are overdue get no time of their own.
+/// Starts the timer after which copies are overdue. A copy that is added while others are overdue
+/// is overdue at once.
 void delivery_saver::watch_copies() {
     overdue_timer_.cancel();
     if (copying_count_ == 0)

@@ -32,12 +32,13 @@ bool requeues(const Method& settlement) {
         return false;
 }
 
-/// Moves deliveries to other queues. The failed queue gets those that near the delivery limit, and
-/// those that `run` has given up; a retry queue gets a task that has come too early. A consumer, or
-/// a client for the basic.get of one queue, creates it at the first such delivery.
+/// Moves deliveries to other queues. A message goes to the failed queue if it is near the delivery
+/// limit, or if `run` has given up on it. A delayed task that arrives before it is due goes to a
+/// retry queue. A consumer creates its saver at the first such delivery. For basic.get, a client
+/// has one saver for each queue.
 ///
-/// The original is settled only after the copy's confirm. One that nears the limit is rejected, so
-/// that a dead-letter policy still applies.
+/// The original is settled only after the copy is confirmed. An original that is near the delivery
+/// limit is rejected and not acknowledged, so that a dead-letter policy still applies to it.
 /// *Thread safety*: only on the strand.
 class delivery_saver : public std::enable_shared_from_this<delivery_saver> {
   public:
@@ -45,7 +46,8 @@ class delivery_saver : public std::enable_shared_from_this<delivery_saver> {
     struct owner {
         /// A delivery goes to the program after all.
         std::function<void(delivery&&)> hand_over;
-        /// Copies are late, and their deliveries should not use up the prefetch.
+        /// Called when the confirms of copies are overdue. The owner should then keep the originals
+        /// from using up its prefetch.
         std::function<void()> on_overdue = [] {};
         /// May the broker be sending further deliveries?
         std::function<bool()> expects_deliveries = [] { return false; };
@@ -65,14 +67,16 @@ class delivery_saver : public std::enable_shared_from_this<delivery_saver> {
     void move_to_failed_queue(const std::shared_ptr<channel_core>& channel, delivery message,
                               const std::string& cause, std::uint64_t attempt_count,
                               bool is_settled, callback<const delivery&> on_refused);
-    /// Takes a task until it is due. It goes back to its queue if it is still here at `return_at`.
-    /// It spends its last second here only if half of the prefetch stays free for other messages.
+    /// Keeps a delayed task from the program until it is due. If the saver still holds the task at
+    /// `return_at`, it requeues the task. A remaining delay of under a second is spent in memory,
+    /// but only if half of the prefetch stays free for other messages.
     void postpone(const std::shared_ptr<channel_core>& channel, delivery task,
                   const task_format::delay_left& delay, time_point return_at,
                   std::uint16_t prefetch);
 
     void on_taken(delivery_id message);
-    /// Call it before the settlement of a single delivery. With a result, do not send that.
+    /// Call it before settling a single delivery. If it returns a result, the saver has dealt with
+    /// the delivery, and the caller must not send the settlement.
     std::optional<settle_result> before_settlement(delivery_id message, bool is_requeue);
     /// Saves the deliveries that the broker has taken back.
     void on_interrupted();
@@ -80,17 +84,18 @@ class delivery_saver : public std::enable_shared_from_this<delivery_saver> {
     bool is_empty() const { return entries_.empty(); }
     /// The number of deliveries that only the saver may settle.
     std::size_t taken_count() const { return copying_count_ + waiting_count_; }
-    /// Is the delivery one of those?
+    /// True if only the saver may settle this delivery.
     bool has_taken_over(delivery_id message) const;
-    /// The same, or it waits for the program to take it.
+    /// True if only the saver may settle this delivery, or if the program has not taken it yet.
     bool withholds(delivery_id message) const;
-    /// Would the delivery leave its queue at any requeue?
+    /// True if any requeue would make the queue discard or dead-letter the message.
     bool cannot_requeue(delivery_id message) const;
     /// A message on its last attempt could not be saved, so the close must not count an attempt.
     bool needs_free_requeue() const { return needs_free_requeue_; }
 
-    /// The broker takes back a delivery that crosses a cancel or a close, and so discards a dead
-    /// letter. If one may be on its way, this returns true, and calls back a little later.
+    /// The broker takes back a delivery that is in flight during a cancel or a close, and that
+    /// discards a dead letter whose count is over the limit. If such a delivery may be in flight,
+    /// this function returns true, and calls back a little later.
     bool await_deliveries(callback<> done);
     /// Call it after each delivery.
     void on_delivery();
@@ -108,9 +113,9 @@ class delivery_saver : public std::enable_shared_from_this<delivery_saver> {
     enum class state : std::uint8_t {
         unseen,  ///< it waits for the program
         seen,    ///< the program has it
-        probing, ///< its copy waits for the queue's type
+        probing, ///< waits to learn whether its queue is a quorum queue
         copying,
-        waiting, ///< a delayed task, for its time or for another try of its copy
+        waiting, ///< a delayed task that waits until it is due, or until its copy is retried
         left_to_close,
     };
     enum class queue_kind : std::uint8_t { unasked, maybe_quorum, other };
@@ -183,12 +188,14 @@ class delivery_saver : public std::enable_shared_from_this<delivery_saver> {
     queue_kind kind_ = queue_kind::unasked;
     entry_map entries_;
     std::size_t copying_count_ = 0;
-    std::size_t holding_count_ = 0; ///< of those, the ones that a crash brings nearer to the limit
-    std::size_t urgent_count_ = 0;  ///< of those
+    /// The copying deliveries that a crash brings nearer to the limit.
+    std::size_t holding_count_ = 0;
+    /// Those of `holding_count_` that have reached `urgent_saving_count`.
+    std::size_t urgent_count_ = 0;
     std::size_t waiting_count_ = 0;
     asio::steady_timer overdue_timer_;
     bool is_overdue_ = false;
-    bool was_urgent_ = false; ///< when copies were last overdue
+    bool was_urgent_ = false; ///< whether a copy was urgent when copies were last overdue
     bool is_holding_ = false;
     bool is_probing_ = false;
     bool needs_free_requeue_ = false;
@@ -198,7 +205,7 @@ class delivery_saver : public std::enable_shared_from_this<delivery_saver> {
     time_point active_at_{}; ///< the last delivery or settlement
     asio::steady_timer delivery_timer_;
     std::vector<callback<>> delivery_waiters_;
-    bool is_delivery_wait_over_ = false; ///< while they are called
+    bool is_delivery_wait_over_ = false; ///< true while `delivery_waiters_` are being called
 
     bool is_closing_ = false;
     flush_timer flush_;

@@ -8,7 +8,7 @@
 namespace taskwire::detail {
 namespace {
 
-/// How long the delivery that a settlement makes room for can take to arrive.
+/// The longest expected time from a settlement to the arrival of the next delivery.
 constexpr std::chrono::milliseconds delivery_time_max{500};
 
 } // namespace
@@ -29,7 +29,8 @@ bool delivery_saver::await_deliveries(callback<> done) {
     return true;
 }
 
-/// The waiters run at once, so that no settlement comes between the full prefetch and their cancel.
+/// Once the prefetch is full, no delivery is in flight, so a cancel is safe. The waiters run at
+/// once, before another settlement lets the broker send again.
 void delivery_saver::on_delivery() {
     active_at_ = now();
     if (!delivery_waiters_.empty() && !owner_.expects_deliveries())

@@ -13,9 +13,9 @@ namespace {
 
 using namespace task_format;
 
-/// After a refusal. The broker logs each attempt.
+/// The pause before a refused copy is tried again. It is long because the broker logs each attempt.
 constexpr std::chrono::seconds copy_retry_pause{30};
-/// A task may always wait so long in its consumer.
+/// A task that is due within this time always waits in memory, even if that uses up the prefetch.
 constexpr std::chrono::milliseconds short_wait_max{50};
 
 } // namespace
@@ -38,7 +38,8 @@ void delivery_saver::postpone(const std::shared_ptr<channel_core>& channel, deli
     continue_delay(added);
 }
 
-/// A task that has waited here for too long goes back to its queue, and so starts anew.
+/// A task that the consumer has held until `return_at` is requeued, which restarts the broker's
+/// acknowledgement timeout.
 void delivery_saver::continue_delay(entry& task) {
     delay_state& delay = *task.delay;
     const auto message = task.message;
@@ -73,7 +74,8 @@ void delivery_saver::wait_until(entry& task, time_point end) {
         });
 }
 
-/// The earlier copy of a redelivered task may exist too, so this one is marked.
+/// A redelivered task may already have an earlier copy, so its new copy is marked as a possible
+/// duplicate.
 copy_order delivery_saver::delay_copy_of(const entry& task) const {
     const delay_state& delay = *task.delay;
     const requeue_note note{.ran_for = task.message->redelivered()
@@ -91,7 +93,7 @@ copy_order delivery_saver::delay_copy_of(const entry& task) const {
             }};
 }
 
-/// Tasks of a high priority can share the normal retry queue.
+/// If the high-priority retry queue has refused the copy, the normal retry queue is tried next.
 void delivery_saver::on_delay_refused(entry& task, const failure& fault) {
     delay_state& delay = *task.delay;
     end_saving(task, state::waiting);

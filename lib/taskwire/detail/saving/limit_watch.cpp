@@ -8,7 +8,8 @@
 namespace taskwire::detail {
 namespace {
 
-/// Such a queue has a dead-letter exchange, which leads back to it. A reject would repeat for ever.
+/// True if the message was dead-lettered from this very queue. The queue then has a dead-letter
+/// exchange that leads back to it, so saving and rejecting the message would repeat for ever.
 bool names_queue(field_value deaths, std::string_view queue) {
     for (const field_value death : deaths.as_array().value_or(array_view{""}))
         if (death.as_table().value_or(table_view{}).get<std::string_view>("queue") == queue)
@@ -29,9 +30,11 @@ bool is_near_limit(bool is_redelivered, table_view headers) {
     return is_redelivered && std::cmp_greater_equal(count.value_or(0), saving_count);
 }
 
-/// A dead letter can have a count from another queue, and RabbitMQ 4.3 goes on from there. One that
-/// was saved in its source arrives with 16, and is for the program. Other messages can have a stale
-/// x-delivery-count, but every return overwrites x-acquired-count.
+/// A dead letter can bring a delivery count from its source queue, and RabbitMQ 4.3 continues that
+/// count. A message that was saved and rejected in its source queue arrives with a count of 16, and
+/// should reach the program, so dead letters are saved only from `urgent_saving_count` on. Other
+/// messages can have a stale x-delivery-count, so x-acquired-count, which every requeue overwrites,
+/// serves as an upper bound.
 /// *Source*: RabbitMQ 4.3, rabbit_fifo_client.erl, add_delivery_count_header.
 limit_risk risk_of(const delivery& message, std::string_view queue, const broker_facts& facts) {
     const auto deaths = message.headers().find(task_format::broker_headers::death);

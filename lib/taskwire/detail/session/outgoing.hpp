@@ -48,12 +48,12 @@ class offered_body {
     std::size_t size() const { return bytes_.size(); }
     std::string_view bytes() const { return bytes_; }
     bool is_large() const { return proto::output_queue::is_large(bytes_.size()); }
-    /// The string to move away, or null. The limits on bytes count sizes, so a string that is
-    /// mostly spare capacity has to be copied.
+    /// The string that may be moved from, or null. It is also null if the string is mostly spare
+    /// capacity. The limits on buffered bytes count only sizes, so such a string has to be copied.
     std::string* given_string() const {
         return given_ != nullptr && given_->capacity() / 2 <= given_->size() ? given_ : nullptr;
     }
-    /// What outlives the call, or null.
+    /// The body if its ownership can be shared beyond the call, or null.
     const shared_body* shared() const { return shared_; }
 
   private:
@@ -64,8 +64,9 @@ class offered_body {
 
 /// A message to be published that owns its bytes, or the reason why it cannot be sent.
 ///
-/// All are in one block, but for a large body. That is copied at most once, and shared with the
-/// output queue. It is only borrowed from a caller who waits for the outcome.
+/// The method, the properties and a small body are stored in one block. A large body is stored
+/// separately, copied at most once, and shared with the output queue. It is borrowed instead of
+/// copied only if the caller waits for the outcome.
 class outgoing {
   public:
     outgoing() = default;
@@ -85,7 +86,7 @@ class outgoing {
     void release_body() { body_ = {}; }
 
     errc fault() const { return fault_; }
-    /// Which field is at fault, or what else.
+    /// The details of `fault`, such as the name of the invalid field.
     std::string fault_text() const { return std::string{body_.bytes}; }
     std::string_view body() const { return body_.bytes; }
     offered_body offer_body() const { return offered_body{body_}; }
@@ -102,7 +103,7 @@ class outgoing {
     void assign_fault(errc fault, std::string text);
 
     proto::byte_buffer block_; ///< the method's arguments, the property list, a small body
-    shared_body body_;         ///< or what is wrong
+    shared_body body_;         ///< holds the text of the fault if there is one
     std::size_t list_size_ = 0;
     std::uint16_t method_size_ = 0;
     errc fault_{};

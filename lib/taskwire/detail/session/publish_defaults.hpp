@@ -30,7 +30,8 @@ inline bool has_invalid_expiration(const spec::basic::properties& properties) {
 }
 
 /// A message is persistent unless its properties say otherwise. A direct reply is never stored, so
-/// it gets no mode. Apply this once to a message.
+/// it gets no delivery mode. Apply this only once to a message: a second time would make a message
+/// with `delivery_mode::omitted` persistent.
 TASKWIRE_INLINE proto::message_head published_head(const spec::basic::publish& method,
                                                    const spec::basic::properties& properties) {
     proto::message_head head{method, properties};

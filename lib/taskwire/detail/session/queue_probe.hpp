@@ -8,8 +8,8 @@
 
 namespace taskwire::detail {
 
-/// Subscribes on a side channel with an offset, which only a stream accepts. The refusal of another
-/// queue names its type.
+/// Finds out a queue's type by subscribing with a stream offset on a side channel. Only a stream
+/// accepts the offset. For any other queue, the broker's refusal names the type.
 inline void probe_for_stream(session& connection, std::string_view queue, operation_id operation,
                              close_callback done) {
     const auto set_prefetch = [](channel_core& side) {

@@ -35,7 +35,8 @@ struct delay_step {
 /// Chooses the longest retry queue that returns the task within `left`.
 delay_step next_delay_step(std::chrono::milliseconds left);
 
-/// What a task of --delay carries besides its start time, to protect it from a wrong clock.
+/// The data that a task with a relative delay (--delay) carries in addition to its start time, so
+/// that a wrong clock does not make it start early or late.
 struct delay_note {
     /// The delay that remains when the task leaves its current queue. Only time in retry queues has
     /// been subtracted: the time that it spent waiting for a worker is unknown.

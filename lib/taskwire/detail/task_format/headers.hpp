@@ -14,7 +14,7 @@ inline constexpr std::string_view task_header_prefix = "task-";
 /// Identifies a returned message to its publisher. It says nothing about the task.
 inline constexpr std::string_view sequence_header = "taskwire-sequence";
 /// The longest time for which the caller waits for the reply. It is a duration, so the clocks need
-/// not agree. It lacks the prefix, which would make a worker parse the task's state.
+/// not agree. The name lacks the prefix `task-`, which would make a worker parse the task's state.
 /// *Units*: milliseconds.
 inline constexpr std::string_view call_timeout_header = "taskwire-call-timeout";
 /// True if the body is a line without its newline, which a worker restores on a command's stdin.
@@ -30,8 +30,8 @@ inline constexpr std::string_view baggage_header = "baggage";
 
 // Set by `schedule`.
 
-/// The time of the run, as in 2027-03-28T01:00:00Z. It lacks the prefix, so that workers pass it
-/// to their commands like a user's header.
+/// The time of the run, as in 2027-03-28T01:00:00Z. The name lacks the prefix `task-`, so that
+/// workers pass the header to their commands like a user's header.
 inline constexpr std::string_view scheduled_at_header = "scheduled-at";
 
 // Set on a delayed task.
@@ -39,7 +39,8 @@ inline constexpr std::string_view scheduled_at_header = "scheduled-at";
 /// The earliest start time. *Units*: milliseconds since 1970.
 inline constexpr std::string_view not_before_header = "task-not-before";
 /// The fields of a delay_note, in milliseconds. Like x-death, they are valid for one pass through a
-/// retry queue. The prefix makes workers of format 1, which would not update them, drop them.
+/// retry queue. Workers of format 1 would not update them, so the names start with `x-death`, which
+/// makes those workers drop them.
 inline constexpr std::string_view due_in_header = "x-death-due-in";
 inline constexpr std::string_view due_at_header = "x-death-due-at";
 
@@ -71,8 +72,8 @@ inline constexpr std::string_view lease_turn_header = "task-lease-turn";
 /// The markers of the last few runs of `failed` that published the task, newest first.
 inline constexpr std::string_view seen_by_header = "task-seen-by";
 
-// Set on a reply, besides call_error_header. They lack the prefix, because a worker may take a
-// reply as a new task.
+// Set on a reply, besides call_error_header. The names lack the prefix `task-`, because a worker
+// may consume a reply as a new task.
 
 inline constexpr std::string_view reply_task_id_header = "reply-task-id";
 inline constexpr std::string_view reply_status_header = "reply-status";

@@ -60,8 +60,9 @@ delay_left delay_of(const delivery& task, std::chrono::system_clock::time_point 
     return remaining_delay(*not_before - since_1970, note, retry_queue_exit_of(task));
 }
 
-/// A retry queue lets a task expire, or drops it when full. No delayed task expires in a work
-/// queue.
+/// A dead-lettering is part of the task's wait, and not a failure, in two cases: the task has
+/// expired, or a full retry queue has dropped it. An expiry can only come from a retry queue,
+/// because a delayed task has no TTL in a work queue.
 bool has_failed_elsewhere(const delivery& task, std::string_view queue) {
     const table_view headers = task.headers();
     const auto death = last_death(headers).value_or(table_view{});

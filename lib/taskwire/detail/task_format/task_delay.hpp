@@ -21,7 +21,7 @@ std::optional<retry_queue_exit> retry_queue_exit_of(const delivery& task);
 
 /// How long the task must still wait.
 delay_left delay_of(const delivery& task, std::chrono::system_clock::time_point now);
-/// True if the task has failed or was cancelled in another queue, so that its delay is void here.
+/// True if the task has failed or was cancelled in another queue. Its delay then no longer applies.
 bool has_failed_elsewhere(const delivery& task, std::string_view queue);
 
 } // namespace taskwire::detail::task_format
