@@ -56,8 +56,9 @@ struct option_adder {
     void operator()(built_in /*what*/) const { app.add_flag(row.names); }
 };
 
-/// CLI11 compares each option that it gets with all others, which would be most of the work of a
-/// short run. So it gets only those that may be needed.
+/// True if an argument may name this option. CLI11 compares each added option with all others,
+/// which would be most of the work of a short run. So only the options that may be needed are
+/// added.
 bool may_be_named(const option& row, const std::vector<std::string>& arguments) {
     return std::ranges::any_of(arguments, [&row](const std::string& each) {
         if (each.starts_with("--"))
@@ -155,8 +156,9 @@ std::vector<std::string> unpadded(std::vector<std::string> words) {
     return words;
 }
 
-/// The operands stay among the extras: as positionals, CLI11 would split [1,2] into two. Only
-/// QUEUE is one, because a command begins with the first operand that CLI11 has no place for.
+/// The operands are left in CLI11's list of extra arguments, because as positionals, CLI11 would
+/// split `[1,2]` into two values. Only QUEUE is declared as a positional: CLI11 starts the command
+/// at the first operand that no positional takes.
 void declare(CLI::App& app, const command_table& table, const std::vector<std::string>& arguments) {
     app.set_help_flag();
     app.allow_extras();

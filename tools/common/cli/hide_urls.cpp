@@ -15,7 +15,8 @@ bool takes_url(const option* row) {
     return row != nullptr && row->value.name == "URL";
 }
 
-/// Where the URL begins if `argument` takes one: at its end if the URL is the next argument.
+/// If `argument` is an option that takes a URL, returns the offset at which the URL begins. The
+/// offset is the argument's length if the URL is the next argument.
 std::optional<std::size_t> url_position(std::string_view argument, const command_table& table) {
     if (argument.starts_with("--")) {
         const std::string_view name = argument.substr(0, argument.find('='));
@@ -33,7 +34,8 @@ std::optional<std::size_t> url_position(std::string_view argument, const command
     return std::nullopt;
 }
 
-/// The old length stays, for the arguments lie one behind the other.
+/// Redacts the URL in place. Its length must not change, because the arguments are adjacent in
+/// memory.
 void overwrite(char* url) {
     const std::string_view old = url;
     std::string shown = redacted(old);

@@ -15,21 +15,23 @@ namespace taskwire::tools {
 /// Reads a value into its variable. *Errors*: returns what is wrong.
 using value_parser = std::function<std::expected<void, std::string>(const std::string&)>;
 
-/// What the parser answers itself.
+/// The options that the parser handles itself, by printing a text.
 enum class built_in { help, version };
 
-/// What an option takes, and where it puts that; <cli/takes.hpp> makes these.
+/// The value that an option takes, and the variable that receives it. The functions in
+/// <cli/takes.hpp> create these.
 /// *Lifetimes*: the variable is borrowed.
 struct option_value {
     std::string name = {}; // in the help: "TIME"; "" for a flag
     std::variant<value_parser, bool*, int*, std::vector<std::string>*, built_in> target = {};
     std::string usual = {};              // the default, as one would type it
-    std::vector<std::string> words = {}; // that a shell offers
+    std::vector<std::string> words = {}; // the values that shell completion offers
     bool may_be_empty = false;
 };
 
 struct option_traits {
-    /// Other programs hardly have an option of this name, so it is a mistake after COMMAND.
+    /// Other programs rarely have an option of this name. If it appears after COMMAND, it was
+    /// probably meant for taskwire.
     bool is_distinctive = false;
     bool is_rare = false; // --help shows it last
     /// Follows the default in the help, if giving that value differs from leaving the option out.
@@ -66,8 +68,9 @@ struct option_group {
     std::vector<option> options;
 };
 
-/// Sets of options, by their names without dashes, of which only one is used. If a source gives
-/// several, the first listed counts; it hides the others in weaker sources.
+/// Groups of mutually exclusive options, by their names without dashes. If one source (the
+/// environment or --config) sets several options of a group, the first in the group wins. An option
+/// from a stronger source hides its whole group in the weaker sources.
 using alternatives = std::vector<std::vector<std::string>>;
 
 /// A row of a table in the help: an example or an exit status, and what it means.
@@ -93,12 +96,13 @@ struct command_table {
     command_help help = {};
     std::vector<option_group> groups = {};
     alternatives only_one = {};
-    std::string section = {};  // of the configuration file
-    std::string operands = {}; // that may begin with '-', for messages: "a QUEUE or BODY"
-    std::vector<std::string> actions = {}; // operands that a shell offers
+    std::string section = {};              // of the configuration file
+    std::string operands = {};             // named in errors about a leading '-': "a QUEUE or BODY"
+    std::vector<std::string> actions = {}; // the operands that shell completion offers
     /// The second operand begins a command, which has options of its own.
     bool ends_with_command = false;
-    /// Options that only the command line sets, because such a setting is meant for another tool.
+    /// Options that only the command line can set. They are ignored in the environment and in the
+    /// configuration file, where they may be meant for another subcommand.
     std::set<std::string> typed_only = {};
     /// If not null, receives shared_options::has_own_url.
     bool* has_own_url = nullptr;

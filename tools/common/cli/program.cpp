@@ -27,12 +27,13 @@ namespace {
 
 constexpr std::size_t command_size_max = 100;
 
-/// Not what needs quotes, nor what may be a URL or a password.
+/// True if the argument can be shown in a suggested command: it needs no quotes, and cannot be a
+/// URL or contain a password.
 bool is_plain(const std::string& argument) {
     return shell_word(argument) == argument && argument.find_first_of(":@") == std::string::npos;
 }
 
-/// The command as it was probably meant, to be pasted; or where to read more.
+/// Returns the corrected command for the user to paste, or else a reference to --help.
 std::string remedy_for(const invocation& call, const correction& meant) {
     std::vector<std::string> arguments = call.arguments;
     const auto wrong = std::find(arguments.begin(), arguments.end(), meant.wrong);

@@ -16,10 +16,11 @@ struct invocation {
 
 using entry_point = int (*)(const invocation&);
 
-/// Runs a subcommand with `arguments`, which are part of `argv`; returns the exit status. Prints
-/// what `run` throws: a usage_error ends with its own code, anything else with 75. A closed pipe is
-/// a write error, not a signal; a closed stdin, stdout or stderr is /dev/null.
-/// `table` tells which arguments are URLs; see hide_urls.
+/// Runs a subcommand with `arguments`, which are part of `argv`, and returns the exit status. If
+/// `run` throws, the error is printed. The status is then a usage_error's own code, 64 for a
+/// queue_name_error, and 75 for any other exception. A write to a closed pipe fails instead of
+/// raising SIGPIPE. A closed stdin, stdout or stderr is replaced with /dev/null. `table` shows
+/// which arguments are URLs; see hide_urls.
 int run_program(const std::string& command, std::span<char*> arguments, entry_point run,
                 const command_table& table = {});
 

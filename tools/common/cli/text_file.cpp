@@ -13,7 +13,7 @@ namespace taskwire::tools {
 
 namespace {
 
-/// Windows ends a line by \r\n, old systems by \r.
+/// Converts the line ends of Windows (\r\n) and of old systems (\r) to \n.
 std::string with_plain_line_ends(std::string_view text) {
     std::string result;
     for (std::size_t at = 0; at < text.size(); ++at)

@@ -57,7 +57,8 @@ bool survives_json(table_view fields) {
     return std::ranges::adjacent_find(names) == names.end();
 }
 
-/// The object's own insertion would compare each name with all earlier ones.
+/// Appends the members directly, because ordered_json's own insertion would compare each name with
+/// all earlier ones.
 json to_json(table_view fields) {
     json::object_t members;
     std::set<std::string_view> names;

@@ -58,7 +58,7 @@ void text_decoder::decode_utf16(bool is_last) {
     std::size_t offset = 0;
     for (; offset + 2 <= undecoded_.size(); offset += 2) {
         if (unit_at(offset) == swapped_line_feed) {
-            text_ += '\0'; // the readers refuse that, and name both byte orders
+            text_ += '\0'; // the readers refuse a NUL, and their error names both byte orders
             continue;
         }
         const bool is_pair = is_high_surrogate(unit_at(offset));

@@ -22,7 +22,7 @@ std::optional<input_fault> check_csv_format(std::string_view text) {
 std::string_view suggest_format(std::string_view first, std::string_view second) {
     const std::string_view inner = trimmed(first.substr(first.starts_with('[') ? 1 : 0));
     const bool has_elements = inner.starts_with('{') || inner.starts_with('"');
-    // Lines that all are arrays are probably meant as bodies.
+    // If every line is an array, the lines are probably meant as bodies, so do not warn.
     if (first.starts_with('[') && (inner.empty() || (has_elements && !second.starts_with('['))))
         return "stdin looks like a JSON array, but each line becomes a task; give --records for a "
                "task per element, or --lines to silence this warning";

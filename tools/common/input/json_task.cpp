@@ -47,7 +47,7 @@ constexpr known_field known_fields[] = {
     {"at", field_use::start},
     {"routing_key", field_use::key},
     {"delivery"}, // see restore_originals()
-    // What the worker prints about a task's past.
+    // Fields about a task's history, which taskwire's own JSON output contains. They are ignored.
     {"user_id"},
     {"sent_at"},
     {"failed_at"},
@@ -71,7 +71,8 @@ std::string describe_unknown(std::string_view name) {
                          : std::format(R"(no such field; did you mean "{}"?)", meant);
 }
 
-/// Has `text` hold a number, too. Data frames write 3.0 for 3 in a column that has gaps.
+/// Checks that the member is a short string or a number, and stores a number's digits in `text`. A
+/// final ".0" is removed, because data frames write 3.0 for 3 in a column that has gaps.
 std::expected<void, std::string> make_short_text(json_member& member) {
     if (member.is_number())
         member.text =
@@ -218,7 +219,7 @@ std::expected<void, std::string> json_task_reader::read_body(const json_member& 
     return {};
 }
 
-/// A task that is fed in again begins anew, as after `failed retry`.
+/// A task that is published again starts with its first attempt, as after `failed retry`.
 std::expected<void, std::string> json_task_reader::read_headers(const json_member& member) {
     if (!member.is_object())
         return std::unexpected(R"(must be an object, such as {"name":"value"})");
@@ -226,7 +227,8 @@ std::expected<void, std::string> json_task_reader::read_headers(const json_membe
     for (const auto& [name, value] : member.fields) {
         if (name == cc_header || name == bcc_header)
             return std::unexpected("CC and BCC route a task to further queues; use --cc or --bcc");
-        if (!is_dropped_from_copies(name) && name != call_timeout_header) // of another caller
+        // The timeout header belongs to an earlier caller, so it is dropped too.
+        if (!is_dropped_from_copies(name) && name != call_timeout_header)
             kept.append(name, value);
     }
     forget_attempts(kept);

@@ -21,7 +21,7 @@ class json_task_reader {
     /// `frame_max` is the connection's option: bytes, or 0 if the broker decides.
     explicit json_task_reader(task_defaults defaults, std::uint32_t frame_max = 0);
 
-    /// Nothing if the line is a task.
+    /// Parses a line. Returns nothing if it is a valid task, and otherwise what is wrong.
     std::optional<line_fault> read(std::string_view line);
 
     std::string_view body() const { return body_; }
@@ -48,7 +48,7 @@ class json_task_reader {
     std::string decoded_;  // from base64
     std::string_view body_;
     bool has_body_ = false;
-    std::size_t timed_at_ = 0; // the place of the last field with a time
+    std::size_t timed_at_ = 0; // the position in the line of the last TTL or delay field
     task_overrides own_;
 };
 

@@ -14,7 +14,9 @@ namespace taskwire::tools {
 
 namespace {
 
-/// A shortage of resources says nothing about the shell, and neither does the file in $BASH_ENV.
+/// Runs the shell with an empty command. A failure for lack of resources does not make the shell
+/// unusable. $BASH_ENV is cleared, because an error in that file says nothing about the shell
+/// either.
 bool is_unusable_shell(std::vector<std::string> argv) {
     argv.emplace_back();
     asio::io_context context(1);

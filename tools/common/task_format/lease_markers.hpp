@@ -12,18 +12,19 @@
 /// leases that it stands for. An empty marker queue therefore means that no lease holds a task.
 namespace taskwire::tools {
 
-/// The name lies among those of leases, so the same permissions and policies cover it.
+/// The name has the prefix of the lease queues, so the same permissions and policies cover it.
 inline std::string marker_queue_of(const std::string& queue) {
     return queue + ".lease.markers";
 }
 
-/// A quorum queue counts a message that has been fetched as a consumer. So this includes the
-/// markers that a worker is holding while it looks for its own.
+/// A quorum queue counts each fetched, unsettled message as a consumer. Adding the consumers
+/// therefore includes the markers that a worker has fetched while it searches for its own.
 inline std::uint64_t count_markers(const queue_counts& counts) {
     return std::uint64_t{counts.ready} + counts.consumers;
 }
 
-/// Expired markers are dead-lettered to no queue, which overrides a policy's dead-letter exchange.
+/// Expired markers are dead-lettered to an empty routing key, which discards them. The arguments
+/// override a policy's dead-letter exchange, which would otherwise collect the markers.
 inline planned_queue plan_marker_queue(const std::string& queue, const broker_facts& facts) {
     table arguments;
     arguments.append("x-queue-type", "quorum");

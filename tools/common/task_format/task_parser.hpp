@@ -40,8 +40,9 @@ std::uint64_t lease_turn_of(const delivery& task);
 /// True if the task has come from a retry queue.
 bool has_waited(const delivery& task);
 
-/// When a copy that has replaced a task in its queue expires, because its `expiration` is only the
-/// time that was left. Like all x-death headers, this header is dropped from later copies.
+/// The time at which a copy that has replaced a task in its queue expires. The copy needs this
+/// header because its `expiration` holds only the time that was left. Like all x-death headers,
+/// this header is dropped from later copies.
 inline constexpr std::string_view wait_end_header = "x-death-leaves-at";
 
 /// When a task that was read from a retry queue should leave that queue; nothing if the message

@@ -8,7 +8,7 @@
 
 namespace taskwire::tools {
 
-/// Of the system's clock, but the year 9999 does not overflow it.
+/// A time of the system clock, in milliseconds, so that even the year 9999 does not overflow.
 using wall_time = std::chrono::sys_time<std::chrono::milliseconds>;
 
 /// Parses a time from the command line: 2026-12-24T18:00Z, also with seconds, a blank for the T, or

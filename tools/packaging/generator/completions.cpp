@@ -22,7 +22,7 @@ bool is_subcommand(const program& tool, const command_table& table) {
     return &table != &tool.own;
 }
 
-/// What may be an operand; the names of queues are not known.
+/// The words that completion offers as operands. Queue names are unknown, so they are not offered.
 std::string operand_words(const program& tool, const command_table& table) {
     std::vector<std::string> words = table.actions;
     if (!is_subcommand(tool, table))
@@ -31,7 +31,7 @@ std::string operand_words(const program& tool, const command_table& table) {
     return spaced(words);
 }
 
-/// The first clause of its summary, without what stands in brackets.
+/// The first clause of the option's summary, without any remark in parentheses.
 std::string hint(const option& row) {
     return std::string(
         row.summary.substr(0, std::min(row.summary.find("; "), row.summary.find(" ("))));

@@ -1,4 +1,5 @@
-// Writes all that comes from the tables of options, below the working folder as it lies in tools/.
+// Generates the completions, manual pages, help texts and docs/defaults.md from the option tables.
+// The files are written below the working directory, in the same layout as in tools/.
 #include "manual.hpp"
 
 #include <common/cli/help.hpp>

@@ -11,7 +11,8 @@ namespace taskwire::tools::manual {
 
 namespace {
 
-/// So that a command can be pasted from the page. Source: groff_man_style(7), "Portability".
+/// Escapes text for roff, so that a command can be pasted from the page. Source:
+/// groff_man_style(7), "Portability".
 std::string roff(std::string_view text) {
     std::string result(text);
     for (const auto& [plain, escaped] :
@@ -20,7 +21,7 @@ std::string roff(std::string_view text) {
     return result.starts_with('.') ? "\\&" + result : result;
 }
 
-/// With the options in bold.
+/// Escapes text, and sets the names of options in bold.
 std::string prose(std::string_view text) {
     static const std::regex name(R"(\\-(\\-[a-z]+)+)");
     return std::regex_replace(roff(text), name, "\\fB$&\\fR");
@@ -30,7 +31,7 @@ std::string item(std::string_view term, std::string_view text) {
     return std::format(".TP\n\\fB{}\\fR\n{}\n", roff(term), prose(text));
 }
 
-/// With what the user puts in, such as QUEUE, in italics.
+/// The usage lines, with placeholders such as QUEUE in italics.
 std::string synopsis(const command_table& table) {
     static const std::regex name(R"(\b[A-Z]{2,})");
     std::string result = ".PD 0\n";

@@ -139,7 +139,8 @@ std::uint32_t move_target::room() const {
 }
 
 asio::awaitable<std::uint32_t> move_target::start_group() {
-    // The length would reveal nothing more.
+    // The queue drops no tasks, and its length is unreadable or changed by consumers: skip the
+    // checks.
     is_unchecked_ |= rejects_when_full_ && (has_readers_ || !may_count_);
     if (is_unchecked_)
         co_return unlimited_group;

@@ -24,8 +24,9 @@ namespace taskwire::tools::admin {
 /// *Lifetimes*: the session is borrowed. *Errors*: throws taskwire::error and api_error.
 class move_target {
   public:
-    /// `requests` chooses the connection for the checks. With purpose::copies they save a
-    /// connection, but an alarm that begins after a group then fails its check.
+    /// `requests` selects the connection on which the queue's length is checked. With
+    /// purpose::copies, the checks need no connection of their own. The drawback is that an alarm
+    /// blocks that connection, so an alarm that begins after a group makes the group's check fail.
     move_target(session& session, connection_pool& pool, std::string queue, bool is_unchecked,
                 purpose requests = purpose::control);
 

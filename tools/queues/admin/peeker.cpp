@@ -25,7 +25,8 @@ bool would_gain_crashes(const delivery& task) {
 
 void choose_return_mode(reporter& log, bool copies, const source_queue& source,
                         browse::pass_plan& plan) {
-    // Under a policy with delayed retries, a requeue would hide failed tasks from their replay.
+    // taskwire's own failed queue keeps getting copies: under a policy with delayed retries, a
+    // requeue would hide the failed tasks from `failed retry`.
     if (source.is_ours && source.requeues.is_like_ours() &&
         plan.keeping.copy == browse::copy_to_keep) {
         if (!source.requeues.is_counted())

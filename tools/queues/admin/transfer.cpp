@@ -11,7 +11,7 @@ namespace {
 constexpr const char* transfer_doubt =
     "some tasks may be in both queues; run the command again for the rest";
 
-/// True if the same will happen to the next task.
+/// True if the next task would probably fail in the same way.
 bool concerns_all(const publish_outcome& outcome) {
     return outcome.what() != publish_outcome::kind::refused ||
            outcome.code() == errc::channel_closed ||

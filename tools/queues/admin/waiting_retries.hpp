@@ -15,8 +15,9 @@ namespace taskwire::tools::admin {
 bool is_waiting_retry(const delivery& task, const std::string& source);
 
 /// Returns the queues in which retries may wait, the shortest delay first. A retry whose delay is
-/// not round also passes through the work queue, and stays there while no worker takes tasks. Only
-/// then, and only if `delays` or a worker has such a delay, the list starts with the work queue.
+/// not one of round_delays() also passes through the work queue, and stays there while no worker
+/// takes tasks. So the list starts with the work queue if no worker is taking tasks, and if
+/// `delays` or a worker's delays include such a delay.
 std::vector<std::string> queues_with_retries(const stats::queue_status& status,
                                              const retry_delays& delays);
 

@@ -26,8 +26,9 @@ struct source_queue {
 asio::awaitable<std::optional<source_queue>>
 examine_queue(client main_client, control_channel& control, std::string queue);
 
-/// Reads the arguments of an existing queue. The broker logs no error if taskwire has declared it
-/// as a quorum work queue, or as a failed queue with the usual name.
+/// Reads the arguments of an existing queue. The first guess is that taskwire has declared the
+/// queue as a quorum work queue, or as a failed queue with the usual name. If that guess is right,
+/// the broker logs no error.
 asio::awaitable<queue_inspection> inspect_usual_queue(control_channel& control, std::string queue);
 
 /// The option --unchecked, which turns off the checks of a pass and of a move_target.

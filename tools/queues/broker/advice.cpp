@@ -74,7 +74,8 @@ advice on_ack_timeout(std::optional<std::uint64_t> limit_ms, const advice_contex
 std::optional<advice> on_refused_request(const refusal_details& found,
                                          const advice_context& context) {
     const std::string& name = found.name.empty() ? context.queue : found.name;
-    // --url-file can have changed the user. A long text is cut.
+    // Prefer the user that the broker names, because --url-file may have changed the login. The
+    // broker truncates long texts, so the name counts only if its closing quote is present.
     const std::string& user =
         found.words.ends_with('\'') && !found.owner.empty() ? found.owner : context.user;
     switch (found.kind) {
@@ -337,7 +338,8 @@ advice on_system_code(std::error_code code, const advice_context& context) {
     return {std::format("{}: {}", context.hosts, code.message()), {}, exit_code::unavailable};
 }
 
-/// After these, the next host is tried. So the error is that of the last one.
+/// True for the errors after which the next host is tried. Such an error describes only the last
+/// host.
 bool is_failure_to_connect(std::error_code code) {
     return code == asio::error::connection_refused || code == asio::error::host_not_found ||
            code == asio::error::no_data || code == asio::error::host_not_found_try_again ||

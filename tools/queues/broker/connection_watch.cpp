@@ -17,7 +17,7 @@ namespace {
 
 constexpr std::chrono::seconds queue_pause{1};
 
-/// In one clause, which does not repeat that the connection is lost.
+/// Describes the cause of an outage in one clause, which does not repeat "connection lost".
 std::string explain_outage(const close_reason& why, const advice_context& context) {
     if (why.code == asio::error::eof || why.code == errc::connection_lost)
         return (why.endpoint.empty() ? context.hosts : why.endpoint) + " has disconnected";
@@ -52,11 +52,12 @@ void connection_watch::on_ended() {
 void connection_watch::on(const client_event::lost& event) {
     ++loss_count_;
     silent_queues_.clear();
-    advice_context lost_host = context_; // the others have not been tried yet
+    advice_context lost_host = context_; // name only the lost host; the others were not tried yet
     lost_host.hosts = event.why.endpoint;
     refusal_ = explain_outage(event.why, lost_host);
     is_connected_ = false;
-    // A queue that does not answer may cost the connection: that is one trouble.
+    // An unavailable queue can itself cause the disconnect. It was already reported, so do not warn
+    // a second time.
     is_told_ = is_told_ || is_quiet_ || has_unavailable_queue();
     if (!std::exchange(is_told_, true))
         say_.warning(std::format("connection lost: {}; trying again{}", refusal_, for_how_long()));
@@ -184,7 +185,8 @@ asio::awaitable<void> connection_watch::await_answer(std::function<asio::awaitab
         // The client may learn of the loss a moment after `ask` does.
         co_await asio::post(strand_, asio::use_awaitable);
         if (loss_count_ == losses_before) {
-            // It reports a connection that the broker has closed only when the socket is closed.
+            // If the broker closes the connection, the client reports the loss only once the socket
+            // has closed.
             const bool is_closing = !has_ended_ && (fault->code() == errc::connection_lost ||
                                                     fault->code() == reply_code::connection_forced);
             if (!is_closing && (!is_away(*fault) || !may_await_queue(*fault, std::string(queue))))

@@ -21,7 +21,8 @@ spec::basic::publish to_queue(std::string_view name) {
     return {.routing_key = name};
 }
 
-/// A message without a delivery mode, such as a probe or a task that is moved, gets none.
+/// Keeps the library from making a message persistent that has no delivery mode, such as a probe or
+/// a task that is being moved.
 spec::basic::properties as_given(spec::basic::properties properties) {
     properties.delivery_mode = properties.delivery_mode.value_or(delivery_mode::omitted);
     return properties;

@@ -69,10 +69,10 @@ asio::awaitable<bool> has_consumers(client on, std::string queue) {
 
 } // namespace
 
-/// Asks to consume with an argument that no stream takes, and one that only streams take. RabbitMQ
-/// names the wrong one, before it looks at anything else of the request (rabbit_amqqueue.erl,
-/// check_consume_arguments). To declare it with another type would be no way to find out: the
-/// broker names the first difference only, which may be another one.
+/// Finds out the queue's type by consuming with two arguments: one that streams refuse, and one
+/// that only streams accept. RabbitMQ checks the arguments first, and its error names the invalid
+/// one (rabbit_amqqueue.erl, check_consume_arguments). Declaring the queue with another type would
+/// not work, because the broker names only the first difference, which may be another argument.
 asio::awaitable<queue_kind> read_queue_kind(client on, std::string queue) {
     const std::string_view never_for_streams = "x-priority";
     const std::string_view only_for_streams = "x-stream-offset";
@@ -94,7 +94,7 @@ asio::awaitable<queue_kind> read_queue_kind(client on, std::string queue) {
 
 asio::awaitable<queue_kind> read_queue_kind(client on, std::string queue,
                                             const connect_options& to) {
-    constexpr std::size_t refusal_size = 120; // without the names
+    constexpr std::size_t refusal_size = 120; // the refusal's length without the names
     queue_kind kind = queue_kind::unknown;
     if (!refusal_may_overflow(queue, to, refusal_size))
         kind = co_await read_queue_kind(on, queue);
@@ -134,8 +134,8 @@ spec::queue::declare order_for(const planned_queue& what) {
     return {.queue = what.name(), .durable = true, .arguments = what.arguments().view()};
 }
 
-/// Returns how the present queue differs. Throws what has another reason: a reached limit of queues
-/// is a 406, too.
+/// Returns the broker's text about how the existing queue differs. Throws any other error,
+/// including the one for the queue limit, which also has the code 406.
 std::string difference_of(const error& refusal) {
     if (kind_of(refusal) != refusal_kind::different_queue)
         throw refusal;
@@ -190,7 +190,7 @@ asio::awaitable<void> require_exchanges(client on, std::vector<binding> bindings
         try {
             co_await on.request(question);
         } catch (const error& fault) {
-            if (fault.code() != reply_code::access_refused) // else binding will tell
+            if (fault.code() != reply_code::access_refused) // if so, queue.bind will find out
                 throw;
         }
     }
@@ -238,7 +238,7 @@ asio::awaitable<void> create_failed_queue(control_channel& by, std::string faile
     } catch (const error& fault) {
         if (fault.code() != reply_code::access_refused)
             throw;
-        co_return; // publishing will tell
+        co_return; // a publish will show whether the queue exists
     }
     const broker_facts facts = co_await by.facts();
     co_await declare(by, plan_failed_queue(failed_queue, facts));

@@ -10,8 +10,8 @@
 /// The names of the queues that belong to a work queue. status_reader finds out which exist.
 namespace taskwire::tools {
 
-/// Adds round_delays(). Any other delay has a queue only if a worker of 0.8.0 or earlier has used
-/// it.
+/// Adds round_delays(). Other delays have a retry queue only if a worker of 0.8.0 or earlier has
+/// used them.
 std::vector<std::chrono::milliseconds>
 with_round_delays(std::vector<std::chrono::milliseconds> delays);
 

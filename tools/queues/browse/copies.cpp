@@ -37,8 +37,8 @@ std::chrono::milliseconds time_to_live_of(const delivery& task) {
 
 } // namespace
 
-/// Only keep_expiry() notes the time of a copy. Any other copy has started its TTL at an unknown
-/// time after its timestamp.
+/// Only keep_expiry() records when a copy expires. Any other copy has restarted its TTL at an
+/// unknown time after its timestamp.
 std::optional<std::chrono::milliseconds> expiry_of(const delivery& task) {
     constexpr std::chrono::seconds timestamp_resolution{1};
     const std::chrono::milliseconds time_to_live = time_to_live_of(task);

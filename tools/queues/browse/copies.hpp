@@ -34,8 +34,8 @@ struct keeping_rules {
     std::string safe_policy = {}; // the command to suggest if the queue drops copies
 };
 
-/// When a task with a TTL of its own expires, at the latest. Nothing if it has no TTL, or does not
-/// show when that has started. *Units*: since 1970.
+/// The latest time at which a task with a per-message TTL expires. Returns nothing if the task has
+/// no TTL, or if the message does not show when the TTL started. *Units*: since 1970.
 std::optional<std::chrono::milliseconds> expiry_of(const delivery& task);
 
 /// Makes the copy expire when the task would have, because publishing starts a TTL again. The copy

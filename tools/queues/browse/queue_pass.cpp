@@ -81,10 +81,11 @@ asio::awaitable<pass_end> queue_pass::prepare(int default_priority) {
     co_return pass_end::read;
 }
 
-/// Refuses before the first message is taken, because a message that needs a copy cannot go back
-/// without one.
+/// Throws if copies are needed but cannot be published. The check comes before the first message is
+/// taken, because a message that needs a copy cannot safely be put back without one.
 asio::awaitable<void> queue_pass::check_copying() {
-    // A queue that seems empty may only have a busy leader, unless the leader has set the limit.
+    // A queue that seems empty may only have a busy leader. It is known to be empty only if the
+    // leader's count has set the reader's limit to 0.
     const bool needs_copies =
         plan_.requeues.needs_copies() && !plan_.is_unchecked && reader_->may_read();
     if (!needs_copies && (plan_.on_alarm == alarm_rule::ignore || reader_->seems_empty()))
@@ -182,8 +183,9 @@ asio::awaitable<void> queue_pass::read_all() {
                                         round == extra_round_count_max);
         if (unread == 0 || was_overtaken_)
             break;
-        // A worker that polls, or has just started, was not counted as a consumer. So a shortfall
-        // is followed only through the present backlog, with a margin for further arrivals.
+        // A worker that polls, or has just started, was not counted as a consumer, so missing tasks
+        // may simply have been taken. The search for them therefore covers only the present
+        // backlog, with a margin for further arrivals.
         if (plan_.keeping.may_have_workers)
             overtaking_.limit_shortfall(reader_->read() + 2 * unread + shortfall_margin);
         // The rounds start small, because a copy that is read again loses its place.
@@ -264,7 +266,9 @@ asio::awaitable<std::optional<read_task>> queue_pass::next() {
     }
 }
 
-/// At the end of the head, stops the pass, extends the head, or goes on as if there were none.
+/// The head is the first part of the queue, which the command expects to need; see
+/// pass_plan::head_size. At its end, this function stops the pass, extends the head, or continues
+/// as an ordinary pass.
 void queue_pass::review_head() {
     const std::uint64_t read = reader_->read();
     const bool is_at_end = read >= reader_->head_size() || reader_->has_read_all();
@@ -298,7 +302,7 @@ bool queue_pass::take_repeat(read_task& task) {
     overtaking_.on_repeat(task.message);
     returner_->add_repeat(std::move(task));
     if (overtaking_.has_passed_end() && reader_->count() && reader_->read() >= reader_->count())
-        reader_->stop(); // it was reading on
+        reader_->stop(); // the pass was reading beyond the initial count
     return true;
 }
 

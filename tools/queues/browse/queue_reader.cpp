@@ -20,17 +20,20 @@ constexpr std::size_t first_page_size = 100; // before the size of messages is k
 constexpr std::size_t page_size_min = 16;
 constexpr std::size_t page_size_max = 5'000; // see close()
 constexpr std::uint64_t page_bytes = std::uint64_t{8} << 20U;
-/// More than a page, unless its messages are larger than those before: a connection that reads
-/// nothing for 30 s is dropped, and a blocked publisher may keep us waiting for longer.
+/// The consumer stops reading from the socket at this size. It exceeds a page, unless the page's
+/// messages are larger than the earlier ones, so reading rarely stops. That matters because the
+/// broker drops a connection that reads nothing for 30 s, and a blocked publisher may delay the
+/// pass for longer.
 constexpr std::size_t waiting_bytes_max = std::size_t{32} << 20U;
 
-constexpr std::chrono::milliseconds silence{100}; // then it asks whether the queue is empty
-constexpr int silence_count_max = 100;            // then the broker delivers no more
+constexpr std::chrono::milliseconds silence{100}; // without a delivery, check for an empty queue
+// After so many periods of `silence`, the reader assumes that nothing more will come.
+constexpr int silence_count_max = 100;
 constexpr std::size_t return_group_size = 30;
 constexpr std::chrono::milliseconds return_pause_first{1};
 constexpr std::chrono::milliseconds return_pause_last{20};
 constexpr std::chrono::seconds return_time_max{1};
-constexpr int silence_count_max_unasked = 10; // if it does not tell the number of messages
+constexpr int silence_count_max_unasked = 10; // the limit if the user may not count messages
 
 /// Polls a queue's counts on one channel. False if they do not meet the condition in time.
 template <class Condition>
@@ -85,7 +88,7 @@ asio::awaitable<std::optional<read_task>> queue_reader::next() {
                 break;
             co_await begin_page(page_size());
         } else if (pages_.back().taken >= pages_.back().size) {
-            end_page(); // it gets no more
+            end_page(); // its prefetch is used up
         }
         auto got = co_await take(silence);
         if (got)
@@ -119,7 +122,8 @@ std::uint64_t queue_reader::expected_count() const {
     return count_ ? std::min<std::uint64_t>(*count_, limit_) : limit_ == no_limit ? 0 : limit_;
 }
 
-/// Two pages at a time, because their bytes may be kept; and no page that would be tiny.
+/// At most two pages are held at a time, because the caller may keep their bodies in memory. The
+/// reader is also full if so many messages are held that the next page would be tiny.
 bool queue_reader::is_full() const {
     if (must_hold_all_ || head_size_ > 0 || has_stopped_ || has_read_all() || pages_.empty() ||
         pages_.back().at != stage::over) {
@@ -146,8 +150,9 @@ void queue_reader::pin(const read_place& which) {
     ++pinned_;
 }
 
-/// Repeats come either because they have overtaken unread messages, or because somebody else has
-/// taken those. In the second case, reading on would only pin the whole queue.
+/// A repeat is a copy that this run has published and then read again. Repeats arrive either
+/// because they have overtaken unread messages, or because another consumer has taken the unread
+/// messages. In the second case, reading on would only leave the whole queue unacknowledged.
 asio::awaitable<bool> queue_reader::are_only_repeats_left() {
     if (pages_.empty() || !pages_.back().has_repeats)
         co_return false;
@@ -156,8 +161,8 @@ asio::awaitable<bool> queue_reader::are_only_repeats_left() {
     co_return ready > 0 && ready <= queued_copies_; // zero may be a busy leader
 }
 
-/// What is on its way when the consumer ends is lost to us, and counts as a failed delivery. So the
-/// page is read to its end first.
+/// A delivery that is in flight when the consumer ends never reaches the reader, and the broker
+/// counts it as a failed delivery. So the page is read to its end first.
 asio::awaitable<std::optional<read_task>> queue_reader::surplus() {
     if (early_)
         co_return take_early();
@@ -187,8 +192,8 @@ asio::awaitable<std::optional<read_task>> queue_reader::surplus() {
     co_return std::nullopt;
 }
 
-/// As many messages as fit into page_bytes if they are like those before, and no more than are
-/// wanted: what comes besides has to go back.
+/// The number of messages that fit into page_bytes, judging by the average size so far. It never
+/// exceeds the number that is still wanted, because any surplus would have to be put back.
 std::size_t queue_reader::page_size() const {
     std::uint64_t size = first_page_size;
     if (taken_ > 0) {
@@ -244,7 +249,8 @@ asio::awaitable<void> queue_reader::close_page(page& which) {
         done(result);
 }
 
-/// Does not await the answer: the broker may send it behind messages that nobody would take then.
+/// Does not wait for basic.cancel-ok. The broker may send it after further deliveries, and nobody
+/// would take those during the wait.
 void queue_reader::end_page() {
     page& last = pages_.back();
     if (last.at == stage::consuming) {
@@ -283,9 +289,9 @@ void queue_reader::keep(const read_place& place) {
         pages_[place.page].kept.push_back(place);
 }
 
-/// Asks twice: a message that was on its way to our channel when the broker counted the first time
-/// is here before the second answer. Without a consumer the answer is wrong, because we consume: a
-/// quorum queue's leader was busy.
+/// Asks twice, because a message that was in flight to this channel during the first count arrives
+/// before the second answer. An answer without consumers must be wrong, since this reader is one:
+/// it means that a quorum queue's leader was too busy to answer.
 asio::awaitable<bool> queue_reader::is_queue_empty() {
     bool is_empty = true;
     for (int i = 0; i < 2 && is_empty; ++i) {
@@ -310,9 +316,10 @@ void queue_reader::acknowledge(const read_place& which, std::function<void(settl
     --held_;
 }
 
-/// While a quorum queue has not written 32 settlements of a channel to its disk, RabbitMQ holds
-/// back further ones, and forgets them if the channel closes. So they go out before the next page,
-/// whose consumer awaits that disk, or as one method. Source: rabbit_fifo_client.erl, settle/3.
+/// While 32 settlements of a channel are not yet committed by a quorum queue, RabbitMQ holds
+/// further ones back, and drops them if the channel closes. So the acknowledgements are either sent
+/// as one method with `multiple`, or before the next page starts, whose basic.consume waits for the
+/// commit. Source: rabbit_fifo_client.erl, settle/3.
 void queue_reader::send_acks(page& of) {
     std::vector<settlement> all = std::exchange(of.done, {});
     if (of.held > 0 || all.empty()) {
@@ -328,9 +335,10 @@ void queue_reader::send_acks(page& of) {
     });
 }
 
-/// Waits until the messages are back. The end of a channel returns them as well, but as failed
-/// deliveries; and RabbitMQ 3.10 needs minutes if it has 20 000 of them. It holds back what comes
-/// after the first 32, and returns the last of them first, so they go in groups.
+/// Requeues the kept messages explicitly, and waits until they are ready again. Closing the channel
+/// would return them too, but as failed deliveries, and RabbitMQ 3.10 needs minutes for 20,000 of
+/// them. The broker holds back the requeues after the first 32, and then applies those in reverse
+/// order, so the requeues are sent in smaller groups.
 asio::awaitable<bool> queue_reader::close(bool may_have_workers) {
     auto ready = co_await count_now();
     std::uint32_t expected = ready.value_or(0);
@@ -362,8 +370,8 @@ asio::awaitable<bool> queue_reader::close(bool may_have_workers) {
     co_return must_wait || !may_ask_;
 }
 
-/// A quorum queue counts our consumers until it has applied their acknowledgements. A run that
-/// follows at once would take them for another reader.
+/// A quorum queue counts this reader's consumers until it has applied their acknowledgements.
+/// Without this wait, a command that runs right afterwards would mistake them for another reader.
 asio::awaitable<void> queue_reader::await_no_consumer() {
     const auto is_unused = [](const queue_counts& now) { return now.consumers == 0; };
     try {
@@ -374,7 +382,8 @@ asio::awaitable<void> queue_reader::await_no_consumer() {
     }
 }
 
-/// False if it waits in vain: somebody takes them, or the broker does not tell.
+/// Waits until `count` messages are ready. Returns false if that does not happen in time, as when
+/// another consumer takes them, or if the queue cannot be counted.
 asio::awaitable<bool> queue_reader::await_ready(std::uint32_t count) {
     const auto has_all = [count](const queue_counts& now) { return now.ready >= count; };
     bool are_back = false;

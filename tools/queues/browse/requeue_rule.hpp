@@ -10,24 +10,25 @@ namespace taskwire::tools::browse {
 /// any quorum queue a limit, even one that is declared without, and no client can query it.
 enum class limit_effect {
     none,  // a classic queue has no limit
-    moves, // it dead-letters at least once, as the quorum queues of taskwire do
-    drops, // any other queue, or one whose arguments are unknown
+    moves, // the queue dead-letters it at-least-once, as taskwire's quorum queues do
+    drops, // the queue may drop it: any other queue, or one with unknown arguments
 };
 
 enum class requeue_risk {
     none,
-    untried, // only a limit of 0 drops the message, and one trial shows that
+    untried, // only a delivery limit of 0 drops the message; one trial requeue reveals that
     high,    // put back a copy instead
 };
 
 /// Says when a requeue is safe, and when it keeps the order, for every command that reads through a
 /// queue.
 ///
-/// Up to RabbitMQ 4.2, each requeue counts towards a quorum queue's limit, and after 4.4 a
-/// policy can make it count again. On 4.3 and 4.4 it is free, but a dead letter brings along the
-/// count of its source queue, and any requeue drops it if that count is above the limit. Other
-/// messages have survived their count in this very queue.
-/// Source: RabbitMQ 4.3.5, rabbit_fifo.erl, maybe_set_msg_delivery_count/2 and return_one/8.
+/// Up to RabbitMQ 4.2, each requeue counts towards a quorum queue's delivery limit. On 4.3 and 4.4
+/// a requeue does not count, and after 4.4 a policy can make it count again. From 4.3 on, a dead
+/// letter keeps the delivery count of its source queue, and any requeue drops it if that count is
+/// above this queue's limit. Other messages are safe, because they got their count in this queue
+/// and were not dropped. Source: RabbitMQ 4.3.5, rabbit_fifo.erl, maybe_set_msg_delivery_count/2
+/// and return_one/8.
 class requeue_rule {
   public:
     requeue_rule() = default;
@@ -45,16 +46,18 @@ class requeue_rule {
     bool needs_copies() const { return effect_ == limit_effect::drops; }
 
     requeue_risk risk_of(const delivery& message) const;
-    /// The least number of messages that must be read after this one, for a requeue of all that
-    /// were read to keep their places. Call it only if requeues are not counted.
+    /// How many more messages must at least be read after this one, so that the queue keeps its
+    /// order when all messages that were read are requeued. Call it only if requeues are not
+    /// counted.
     ///
-    /// A classic queue puts a message back where it was. A quorum queue puts it behind those that
-    /// were requeued before, and delivers all of them ahead of the others. So a reader has to reach
-    /// a message that was never requeued, and each earlier reader has added one in that way.
-    /// Source: RabbitMQ 4.3.5, rabbit_variable_queue.erl, requeue/3; rabbit_fifo.erl,
-    /// take_next_msg/1.
+    /// A classic queue puts a requeued message back where it was. A quorum queue puts it behind the
+    /// messages that were requeued earlier, and delivers all requeued messages first. To keep the
+    /// order, a reader must therefore continue until it reaches a message that was never requeued.
+    /// Each earlier reader has done the same, and so has added one more requeued message. Source:
+    /// RabbitMQ 4.3.5, rabbit_variable_queue.erl, requeue/3; rabbit_fifo.erl, take_next_msg/1.
     std::uint64_t count_to_read_after(const delivery& message) const;
-    /// Tells whether a message with requeue_risk::untried is known to have survived its requeue.
+    /// Records whether the trial requeue of a message with requeue_risk::untried is known to have
+    /// returned the message to its queue.
     void on_trial(bool has_returned) {
         ordinary_risk_ = has_returned ? requeue_risk::none : requeue_risk::high;
     }

@@ -15,13 +15,13 @@ namespace taskwire::tools::browse {
 
 namespace {
 
-/// While unread tasks are in the queue, a copy too many may make it drop one of them. So it gets
-/// one copy, then as many as this, and never more at a time.
+/// While the queue has unread tasks, a copy that exceeds a length limit may make it drop one of
+/// them. So a group starts with a single copy, and never has more than this many.
 constexpr std::size_t group_size = 20;
 constexpr std::chrono::milliseconds count_pause{25};
 constexpr int count_pause_count_max = 20;
 
-/// No priority is not the same as 0 to a quorum queue.
+/// Returns -1 for a task without a priority, which a quorum queue does not treat as priority 0.
 int priority_of(const delivery& task) {
     const auto priority = task.properties().priority;
     return priority ? int{*priority} : -1;
@@ -90,8 +90,9 @@ asio::awaitable<void> returner::run_trial() {
         requeue(std::move(each));
 }
 
-/// If one copy has overtaken the unread tasks, the others of its priority will. How many retried
-/// tasks have failed again is unknown, so that guess grows with their number.
+/// Estimates how many more repeats precede the next unread task. If one copy has overtaken the
+/// unread tasks, all copies of its priority will. For retried tasks that have failed again, the
+/// number is unknown, so the estimate is the number of repeats so far.
 void returner::add_repeat(read_task task) {
     std::uint64_t ahead = repeats_.size();
     if (marks_.origin_of(task.message.headers()) == run_marks::origin::kept) {
@@ -116,8 +117,8 @@ asio::awaitable<void> returner::make_room() {
         reader_.hold_all();
 }
 
-/// Restores the order in which the tasks were first read: repeats precede all that have no copy
-/// yet, and some of those were added late.
+/// Restores the order in which the tasks were first read. The repeats were read before all tasks
+/// that have no copy yet, so they go first. The others are sorted, because some were added late.
 asio::awaitable<void> returner::finish() {
     co_await copies_.drain();
     std::ranges::sort(tasks_, {}, position_of);
@@ -179,7 +180,8 @@ std::optional<advice> returner::harm() const {
     return std::nullopt;
 }
 
-/// All or none, or the order would change.
+/// True if a copy would alter some task, and all tasks can safely be requeued. Either all tasks are
+/// requeued or none, because a mix would change their order.
 bool returner::is_requeueing_better() const {
     const auto is_altered = [this](const read_task& each) {
         return rules_.prefers_requeue != nullptr &&
@@ -211,9 +213,10 @@ asio::awaitable<void> returner::replace_all() {
     keep(tasks_);
 }
 
-/// Returns false if the queue does not take them all. The broker confirms what it drops at once, or
-/// drops another task instead; only their number tells. It is exact as long as nothing is
-/// acknowledged, or nobody consumes any more.
+/// Replaces the tasks with copies, and returns false if the queue does not accept them all. A full
+/// queue can confirm a copy and drop it at once, or drop another task instead, so only the queue's
+/// length reveals a loss. The length is reliable as long as nothing has been acknowledged, or once
+/// the reader has stopped consuming.
 asio::awaitable<bool> returner::replace(std::vector<read_task> group) {
     const bool is_rest = reader_.has_read_all();
     std::optional<std::uint32_t> before;
@@ -227,7 +230,8 @@ asio::awaitable<bool> returner::replace(std::vector<read_task> group) {
         dropped = co_await count_dropped(before);
     }
     if (dropped > 0) {
-        // Otherwise the queue has copies whose originals are gone, or tasks that were not read.
+        // Nothing is lost only if the reader holds every original. Otherwise the queue may have
+        // dropped unread tasks, or copies whose originals are already acknowledged.
         const bool holds_all = is_rest && !has_replaced_;
         const std::string lost = holds_all ? "" : std::format("; {} are lost", dropped);
         say_.warning_once(std::format("'{}' has a length limit and drops tasks{}; this policy "
@@ -235,7 +239,7 @@ asio::awaitable<bool> returner::replace(std::vector<read_task> group) {
                                       queue_, lost, rules_.safe_policy));
         if (holds_all)
             co_await remove_copies();
-        if (holds_all || dropped >= before) // the copies are lost, or some of them
+        if (holds_all || dropped >= before) // some or all of the copies are gone
             is_copied_.assign(group.size(), false);
     }
     settle(group);
@@ -244,8 +248,8 @@ asio::awaitable<bool> returner::replace(std::vector<read_task> group) {
     co_return is_done;
 }
 
-/// Copies the tasks up to `end` that have none yet. Returns false if the broker does not confirm
-/// all.
+/// Copies the tasks before index `end` that have no copy yet. Returns false unless the broker
+/// confirms all copies.
 asio::awaitable<bool> returner::copy(const std::vector<read_task>& group, std::size_t end) {
     std::string problem;
     const auto first = std::ranges::find(is_copied_, false) - is_copied_.begin();
@@ -300,7 +304,7 @@ asio::awaitable<std::uint32_t> returner::count_dropped(std::optional<std::uint32
     co_return missing;
 }
 
-/// Takes out those copies that are left, while their originals are held.
+/// Removes this run's remaining copies from the queue. Call it only while all originals are held.
 asio::awaitable<void> returner::remove_copies() {
     try {
         const channel temporary = co_await client_.open_channel();

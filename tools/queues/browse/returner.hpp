@@ -18,11 +18,11 @@
 
 namespace taskwire::tools::browse {
 
-/// The part that gives tasks back to their queue, by a requeue or by a copy. The keeping_rules say
-/// which is preferred, and the requeue_rule overrides that where a requeue could lose a task. A
-/// copy takes the task's place, at the end of the queue, and the original goes once the copy is
-/// confirmed. The order stays if every task goes that way. Tasks are also requeued if the queue
-/// takes no copies.
+/// Puts tasks that were read back into their queue, by a requeue or by a copy. The keeping_rules
+/// say which is preferred, and the requeue_rule overrides them where a requeue could lose a task. A
+/// copy is published to the end of the queue, and the original is acknowledged once the copy is
+/// confirmed. The queue keeps its order if every task is copied. If the queue does not accept
+/// copies, the tasks are requeued.
 /// *Lifetimes*: the reader, the copies, the marks and the reporter are borrowed.
 /// *Thread safety*: none; everything on the strand.
 class returner {
@@ -35,15 +35,16 @@ class returner {
     /// From now on it publishes no copies.
     void requeue_only() { can_replace_ = false; }
 
-    /// From now on it copies only where a requeue could lose a task. That includes those it holds.
+    /// From now on, copies a task only if a requeue could lose it. This also applies to the tasks
+    /// that were already added.
     void prefer_requeues();
 
     /// For a task that this run reads for the first time.
     void add(read_task task);
     /// Like add(), but copies the task only if a requeue could lose it.
     void requeue(read_task task);
-    /// For one that it has published itself. It is held until finish(): another copy would
-    /// overtake the same tasks again.
+    /// For a copy that this run has published and has now read again. It is held until finish(),
+    /// because another copy would overtake the same unread tasks again.
     void add_repeat(read_task task);
     /// Call it when the reader is full.
     asio::awaitable<void> make_room();
@@ -51,9 +52,11 @@ class returner {
     bool needs_the_rest() const {
         return (can_replace_ && rules_.prefers_copies && rules_.needs_copy == nullptr) || !is_long_;
     }
-    /// Call it when the reader has no surplus. What could not be replaced is kept in the reader.
+    /// Puts back all remaining tasks. Call it once queue_reader::surplus() returns nothing. Tasks
+    /// that could not be copied are left to the reader, which requeues them.
     asio::awaitable<void> finish();
-    /// Gives back the tasks themselves: for an end by a failure.
+    /// Leaves all tasks that are still held to the reader, which requeues them. This is for a pass
+    /// that ends with a failure.
     void keep_all();
     /// True if a task is requeued against the requeue_rule, because it could not be copied.
     bool takes_risk() const { return takes_risk_; }
@@ -71,7 +74,8 @@ class returner {
     void keep(std::vector<read_task>& tasks);
     asio::awaitable<void> run_trial();
     bool is_requeueing_better() const;
-    /// They limit the harm of a length limit, but only where the queue's length reveals one.
+    /// Small groups limit how many tasks a length limit can drop before that is noticed. They help
+    /// only without workers, because only then does the queue's length reveal a dropped task.
     bool needs_small_groups() const { return !reader_.has_read_all() && !rules_.may_have_workers; }
     asio::awaitable<void> replace_all();
     asio::awaitable<bool> replace(std::vector<read_task> group);
@@ -93,10 +97,11 @@ class returner {
     std::vector<read_task> tasks_;     // to be copied
     std::vector<read_task> undecided_; // the task for the trial, and those to be requeued after it
     std::vector<read_task> repeats_;
-    std::map<int, std::uint64_t> queued_copies_; // of this run that it has not read, by priority
-    bool is_long_ = false;                       // the queue: not all of it can be held
-    bool can_replace_ = true;                    // as far as we know
-    std::vector<bool> is_copied_;                // of a group, each task in turn
+    std::map<int, std::uint64_t> queued_copies_; // this run's unread copies, by priority
+    // The queue has more tasks than the reader can hold.
+    bool is_long_ = false;
+    bool can_replace_ = true;     // false once copies have failed or are ruled out
+    std::vector<bool> is_copied_; // for each task of the current group
     std::uint64_t replaced_count_ = 0;
     bool has_replaced_ = false;
     bool was_copy_nacked_ = false;

@@ -114,9 +114,9 @@ asio::awaitable<void> status_reader::count_other_tasks(queue_status& status, rig
     for (const auto& each : status.retry_queues)
         known.timer_queues.insert(each.first);
     if (guesses && status.waiting) {
-        // Try the round delays on later reads only if `has_guessed` is false. It
-        // becomes true after the very first guess, and after that only with an exhaustive read,
-        // because other reads do not ask again for queues that were missing.
+        // The round delays are tried again on later reads until `has_guessed` is true. It becomes
+        // true after the very first guess. After that, only an exhaustive read sets it, because
+        // other reads do not ask again for queues that were missing.
         known.has_guessed =
             std::exchange(known.is_first_guess, false) || effort == rigor::exhaustive;
         known.names = std::max(known.names, name_source::round_delays);
