@@ -15,7 +15,9 @@ namespace taskwire::tools::bench {
 
 namespace {
 
-constexpr std::uint16_t lanes_max = 1'000; // each needs a channel; RabbitMQ allows 2,047
+/// The most producers, and the most consumers. Each needs a channel, so the broker's channel_max
+/// can be the lower limit.
+constexpr std::uint16_t lanes_max = 1'000;
 constexpr std::uint16_t prefetch_of_slot = 1;
 constexpr std::uint64_t count_to_consume = 100'000;
 constexpr std::uint64_t count_to_execute = 1'000;

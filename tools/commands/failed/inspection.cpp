@@ -88,7 +88,8 @@ asio::awaitable<void> inspection::work() {
     co_await session_.pool().disconnect(purpose::main);
 }
 
-/// Unlike fail(), this also reports after another problem.
+/// Reports lost acknowledgements, and any harm that reading the queue has done. Unlike fail(), this
+/// prints its errors even if another problem has been reported before.
 void inspection::report_doubts() {
     if (has_lost_acks_)
         session_.fail(advise_on_lost_acks(
@@ -133,7 +134,8 @@ asio::awaitable<void> inspection::inspect() {
         result_.short_ids.allow_for_unknown_ids();
     result_.has_company = pass_.has_company();
     result_.held_elsewhere = pass_.reader().held_elsewhere();
-    if (!options_.ids.empty() && names_.missing().empty()) { // the other tasks do not matter
+    if (!options_.ids.empty() && names_.missing().empty()) {
+        // All the named tasks were found, so it does not matter whether other tasks were missed.
         result_.has_company = false;
         result_.held_elsewhere = 0;
         result_.skipped.clear();
@@ -145,8 +147,9 @@ asio::awaitable<void> inspection::inspect() {
     }
 }
 
-/// Messages show QUEUE.failed, so people type that for QUEUE. But a worker may have failed tasks of
-/// such a queue, too.
+/// Accepts `mails.failed` as QUEUE in place of `mails`, because users copy that name from the log.
+/// The name is left alone if `mails.failed.failed` exists, because a worker may then have used
+/// `mails.failed` as its work queue.
 asio::awaitable<void> inspection::correct_names() {
     const std::string work = options_.queue.substr(0, options_.queue.rfind(failed_queue_of("")));
     const std::string typed = options_.queue;
@@ -160,11 +163,11 @@ asio::awaitable<void> inspection::correct_names() {
     }
 }
 
-/// `rm` goes on during an alarm, because it may be what ends the alarm.
+/// `rm` proceeds during a broker alarm, because deleting tasks may be what ends the alarm.
 ///
 /// Under a policy with delayed retries, a quorum queue would hide a requeued task from the next
-/// command. So its tasks are copied, except for those of another application that a copy would
-/// alter.
+/// command. So the tasks that stay in a quorum queue are put back as copies. The exception is
+/// another application's message that a copy would alter.
 browse::pass_plan inspection::make_plan(const broker_facts& facts,
                                         const browse::requeue_rule& requeues) {
     using browse::alarm_rule;
@@ -187,7 +190,9 @@ browse::pass_plan inspection::make_plan(const broker_facts& facts,
 asio::awaitable<void> inspection::conclude() {
     for (read_task& each : candidates_) {
         failed_task about = describe(each.message);
-        result_.checked -= pass_.skips_rest() ? 1 : 0; // it is unknown whether this one was meant
+        // If the pass has ended early, it is unknown whether a partial id means this task, so the
+        // task does not count as checked.
+        result_.checked -= pass_.skips_rest() ? 1 : 0;
         if (!pass_.skips_rest() && names_.is_meant(about.id))
             co_await treat(std::move(each), std::move(about));
         else
@@ -196,8 +201,8 @@ asio::awaitable<void> inspection::conclude() {
     co_await retries_->end_group();
 }
 
-/// No method lists queues, so this asks for the retry queues that the options imply. The result is
-/// only a hint, so an error just ends the count.
+/// Counts the tasks that wait for a retry. AMQP cannot list queues, so this asks for the retry
+/// queues that the options imply. The result is only a hint, so an error just ends the count.
 asio::awaitable<void> inspection::count_waiting() {
     try {
         const broker_facts facts = co_await broker_facts_of(client_);
@@ -211,7 +216,9 @@ asio::awaitable<void> inspection::count_waiting() {
     }
 }
 
-/// The failed queue is made when the first task fails, unless a worker has made both.
+/// A missing QUEUE.failed is no error if QUEUE exists. It means that no task has failed yet,
+/// because for a QUEUE that another program has created, the worker creates the failed queue only
+/// at the first failure.
 asio::awaitable<void> inspection::explain_missing_queue() {
     const bool has_worked = co_await may_exist(client_, options_.queue);
     if (has_worked && options_.failed_queue == failed_queue_of(options_.queue)) {
@@ -224,7 +231,8 @@ asio::awaitable<void> inspection::explain_missing_queue() {
     fail(missing_queue(name));
 }
 
-/// The user may have named another application's dead-letter queue. Only reading it would tell.
+/// Prints a hint if QUEUE has messages, because the user may have given another application's
+/// dead-letter queue as QUEUE. Only reading the messages would show whether that is so.
 asio::awaitable<void> inspection::suggest_failed_queue_option() {
     try {
         const auto ready = co_await count_ready(client_, options_.queue);
@@ -264,7 +272,7 @@ asio::awaitable<void> inspection::consider(read_task task) {
         !is_foreign && options_.which.takes(about, now_s_) && search_.check(task.message);
     if (options_.what == action::list && !options_.json)
         result_.short_ids.add(about.id, pass_.skips_rest());
-    if (is_selected && options_.shows_summary) // also beyond --limit
+    if (is_selected && options_.shows_summary) // the summary also counts tasks beyond --limit
         result_.errors.add(about.error);
     if (!pass_.skips_rest()) {
         ++result_.checked;
@@ -283,7 +291,9 @@ asio::awaitable<void> inspection::consider(read_task task) {
     } else if (fit == id_finder::match::none) {
         pass_.keep(std::move(task));
     } else if (options_.what == action::show) {
-        show(task.message); // now, so that the task keeps its place; dropped if it is ambiguous
+        // Render the task now, so that it can be put back in its place. The text is discarded if
+        // the partial id turns out to be ambiguous.
+        show(task.message);
         pass_.keep(std::move(task));
     } else {
         pass_.reader().pin(task.where);

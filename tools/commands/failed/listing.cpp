@@ -34,8 +34,9 @@ constexpr std::size_t gap = 2;            // between columns
 constexpr std::size_t hash_size_max = 16; // enough to tell any two hashes apart
 using row = std::array<std::string, column_count>;
 
-/// Our UUIDs start with the time, so they are shown by their random tag, which every command takes.
-/// A hash is always cut to `size`, and a user's own id only if it exceeds `room`.
+/// Shortens a task's id for the table. The UUIDs that taskwire generates start with a timestamp, so
+/// such an id is shown by its random end (see output_tag_of), which all commands accept. A hash is
+/// always cut to `size`. An id that the user has chosen is cut only if it exceeds `room`.
 std::string short_id_of(const failed_task& task, std::size_t size, std::size_t room) {
     const std::string_view id = task.id;
     if (task.is_named_by_hash)
@@ -43,13 +44,14 @@ std::string short_id_of(const failed_task& task, std::size_t size, std::size_t r
     if (time_of_uuid_v7(id))
         return output_tag_of(id);
     while (shortened(id, size).size() < std::min(size, id.size()))
-        ++size; // half a character could not be pasted
+        ++size; // do not cut inside a UTF-8 character, or the id could not be pasted
     if (id.size() <= std::max(room, size + 1))
         return printable(id);
     return printable(id.substr(0, size)).append(cut_mark);
 }
 
-/// The cell of the id is empty, because the other columns decide its width.
+/// The cells of a task's row. The id's cell is left empty, because the id is later shortened to the
+/// width that the other columns leave.
 row cells_of(const failed_task& task) {
     const auto local = [](std::uint64_t since_1970_s) {
         return format_local_time(static_cast<std::time_t>(since_1970_s), "%F %T");
@@ -63,8 +65,9 @@ row cells_of(const failed_task& task) {
             printable(task.error)};
 }
 
-/// The error comes first: it gets what it needs, up to two thirds of the room or error_width_min.
-/// Returns 0 if the rest is too narrow for a body.
+/// Divides `room` between the error and the body, and returns the body's width. The error has
+/// priority: it gets the width that it needs, up to two thirds of the room or error_width_min,
+/// whichever is more. Returns 0 if the rest is too narrow for a body.
 std::size_t body_width_in(std::size_t room, std::size_t body_width, std::size_t error_width) {
     const std::size_t taken = gap + std::min(error_width, std::max(room * 2 / 3, error_width_min));
     const std::size_t rest = room - std::min(taken, room);
@@ -75,7 +78,8 @@ std::string dump(const json& value) {
     return value.dump(-1, ' ', false, json::error_handler_t::replace);
 }
 
-/// Texts as they are, without what a terminal must not get; all else as JSON.
+/// Appends one line, or an indented block, for a field. A string is printed as text that is safe
+/// for a terminal, and any other value as JSON.
 void append_field(std::string& out, const std::string& name, const json& value,
                   std::string_view indent) {
     const std::string text = value.is_string() ? value.get<std::string>() : dump(value);
@@ -136,7 +140,8 @@ bool render_table(const std::deque<failed_task>& tasks, std::size_t width_max, c
         if (widths[body_column] != 0) {
             cut_to_width(cells[body_column], widths[body_column]);
             line += std::format("{:<{}}  ", cells[body_column], widths[body_column]);
-        } else if (error.size() > room) { // the exit status has its own column
+        } else if (error.size() > room) {
+            // To save space, drop the exit status from the error, because it has its own column.
             const std::string status = std::format("exit status {}: ", cells[3]);
             if (error.starts_with(status))
                 error.erase(0, status.size());
@@ -160,7 +165,7 @@ std::string render_line(const json& object) {
 
 void append_whole_task(std::string& out, const delivery& task) {
     out += dump(details_of(task));
-    out.back() = ','; // the object goes on
+    out.back() = ','; // replace the closing brace, so that more members can follow
     append_body_member(out, task.body());
     append_originals_member(out, task.properties());
     out += "}\n";

@@ -81,7 +81,7 @@ action parse_action(const std::string& word) {
         std::format("'{}' is not one of ls, show, retry, rm; QUEUE comes before the action", word));
 }
 
-/// QUEUE, what to do, and with which tasks.
+/// Parses the operands: QUEUE, the action, and the ids of the tasks.
 void take_operands(std::vector<std::string> words, selection_options selected,
                    failed_options& out) {
     if (words.empty())
@@ -125,7 +125,8 @@ void warn_of_unused_options(const command_line& line, failed_options& options) {
         warn_if_typed(line, {"--json"}, "with show --body", warnings);
 }
 
-/// The summary's line "exit status 1" is also a regular expression that matches 127.
+/// Warns if --error ends in a status such as "exit status 1", as pasted from the summary. As a
+/// regular expression, that text also matches "exit status 127". For `rm`, this is an error.
 void check_for_longer_statuses(std::string_view pattern, failed_options& options) {
     for (int status = 1; status * 10 <= 255; ++status) {
         if (!pattern.ends_with(std::format("status {}", status)))

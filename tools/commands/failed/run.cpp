@@ -17,8 +17,8 @@ namespace taskwire::tools::failed {
 
 namespace {
 
-/// Called when the tasks are back in their queue: the reader of a pipe may take its time.
-/// Returns false if it has gone.
+/// Prints the result. This happens only after the tasks are back in their queue, because the reader
+/// of a pipe may be slow. Returns false if that reader has gone away.
 bool print(const inspection_result& result, const failed_options& options) {
     const auto write = [](const std::string& text) {
         if (!write_all(STDOUT_FILENO, text) && errno != EPIPE)

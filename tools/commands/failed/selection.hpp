@@ -22,7 +22,7 @@ namespace taskwire::tools::failed {
 /// Matches a part of an error, as a regular expression or as text that was pasted from our output.
 struct error_pattern {
     std::string text;
-    std::shared_ptr<const regex_t> regex; // null if the text is not a valid one
+    std::shared_ptr<const regex_t> regex; // null if the text is matched only as pasted text
 
     bool matches(const std::string& error) const;
 };
@@ -31,34 +31,37 @@ struct error_pattern {
 struct selection {
     std::optional<error_pattern> error = {};
     std::optional<int> exit_status = {};
-    std::optional<std::chrono::seconds> older_than = {}; // since it failed
+    std::optional<std::chrono::seconds> older_than = {}; // measured from the task's failure
 
     bool takes(const failed_task& task, std::uint64_t now_s) const;
     bool is_everything() const { return !error && !exit_status && !older_than; }
 };
 
-/// Parses a regular expression as grep -E does. Errors: returns what is wrong.
+/// Parses a regular expression as grep -E does.
+/// *Errors*: returns an error message.
 std::expected<error_pattern, std::string> parse_pattern(const std::string& text);
 
-/// A search for the tasks that the user has named: by their ids, or by a part that fits one id
-/// only. A part is a beginning that is long enough, or the tag of the task's output. Whether it
-/// fits only one is known when all tasks were looked at.
+/// Finds the tasks that the user has named, either by a whole id or by a part of one. A part is a
+/// prefix of at least `beginning_size_min` characters, or the tag that the worker prints before the
+/// task's output. A part must match exactly one id, which is known only after all tasks have been
+/// checked.
 class id_finder {
   public:
-    /// A shorter beginning could be meant as something else, such as a number in a list.
+    /// A shorter prefix could be meant as something else, such as a row number in a list.
     static constexpr std::size_t beginning_size_min = 4;
 
     enum class match { none, whole, part };
 
     explicit id_finder(const std::vector<std::string>& names);
 
-    /// Looks at the next task. After `part`, keep it, and ask is_meant() at the end.
+    /// Checks the id of the next task. If the result is `part`, the caller holds the task, and asks
+    /// is_meant() once all tasks have been checked.
     match look(const std::string& id);
 
-    /// True if a part fits this id and no other.
+    /// True if one of the given parts matches this id and no other.
     bool is_meant(const std::string& id) const;
 
-    /// The names that fit no task, and those that fit several ids.
+    /// The names that match no task, and the names that match several ids.
     std::vector<std::string> missing() const;
     std::vector<std::string> ambiguous() const;
 
@@ -67,30 +70,34 @@ class id_finder {
     struct name {
         std::string text;
         found what = found::nothing;
-        std::string id = {}; // of which it is a part
+        std::string id = {}; // the first id that `text` has matched as a part
     };
 
     bool look_at_part(std::string_view part, const std::string& id);
     std::vector<std::string> names_that(found what) const;
 
     std::vector<name> names_;
-    std::unordered_map<std::string_view, std::size_t> places_; // by text; views into names_
-    std::vector<std::size_t> sizes_;                           // of the names, each once
+    /// The index of each name in names_. The keys are views into names_.
+    std::unordered_map<std::string_view, std::size_t> places_;
+    std::vector<std::size_t> sizes_; // the distinct lengths of the names that may be prefixes
 };
 
-/// Follows an id that is shown cut. It may be pasted with that id.
+/// Marks an id that is shown shortened. The user may paste the id together with this mark.
 inline constexpr std::string_view cut_mark = "…";
 
-/// The length at which the beginnings of all these ids differ, for a list that people read. It is
-/// at least 8; equal ids do not count.
+/// The shortest prefix length at which all these ids differ, but at least 8. Ids that are equal are
+/// ignored.
 std::size_t distinct_size(std::vector<std::string_view> ids);
 
-/// The same length for a list that leaves tasks out, whose ids must not be confused either.
+/// Computes distinct_size() for a list that shows only some of the tasks. A shortened id must also
+/// differ from the ids of the tasks that are left out.
 class id_abbreviation {
   public:
-    /// Once the list `is_complete`, ids are only compared, and take no memory.
+    /// `is_complete` is true once the list takes no more tasks. Such later ids are only compared
+    /// with the listed ids, and are not stored.
     void add(const std::string& id, bool is_complete);
-    /// Ids stay whole from now on, because one that was not added could begin like any other.
+    /// Call it if some tasks were not read. Ids are then not shortened, because an unknown id could
+    /// share any prefix with a listed id.
     void allow_for_unknown_ids() { size_ = std::numeric_limits<std::uint8_t>::max(); }
     std::size_t size() const { return size_; }
 

@@ -95,8 +95,9 @@ class mover {
                search_.found_count() != options_.count;
     }
 
-    /// A mistyped source must not leave a new target behind. With --retries, the source may be the
-    /// very queue that is to be created.
+    /// Checks that the source exists before the target is created, so that a mistyped source leaves
+    /// no new queue behind. The check is skipped if --retries moves tasks to the source queue
+    /// itself, because that queue may be the one to create.
     asio::awaitable<void> require_source(client source) {
         if ((options_.takes_retries && from_ == target_.name()) ||
             refusal_may_overflow(from_, session_.broker(), not_found_text_size))
@@ -117,8 +118,9 @@ class mover {
                 problem_ = {std::format("nothing was moved: {}", joined(found.front().notes, "; ")),
                             {}};
             session_.report_unchecked(found);
-            // A moved task that fails again enters a queue with a longer delay. That queue must
-            // have been read by then, or the task would be moved twice.
+            // Read the queues with the longest delays first. A moved task that fails again enters a
+            // queue with a longer delay, and would be moved twice if that queue were read
+            // afterwards.
             queues = queues_with_retries(found.front(), options_.reader.retries);
             std::ranges::reverse(queues);
         }
@@ -215,7 +217,9 @@ class mover {
             properties.expiration.reset();
             headers.erase(due_in_header).erase(due_at_header);
         }
-        if (options_.takes_retries) // a retry with a delay that is not round has a start time
+        // A retry whose delay has no retry queue of its own carries a start time. Remove that time,
+        // so that the retry runs now.
+        if (options_.takes_retries)
             headers.erase(not_before_header);
         if (!is_timer_queue(target_.name()))
             headers.erase(wait_end_header);

@@ -99,7 +99,8 @@ std::string start_of_body(const delivery& task) {
     return printable(body);
 }
 
-/// A retry with a delay that is not round has a start time, and leaves its retry queue earlier.
+/// A retry whose delay has no retry queue of its own leaves its retry queue before it is due, and
+/// carries a start time. So the later of the two times counts.
 std::string spell_time_until_due(const delivery& task) {
     const auto due = std::max(end_of_wait(task), time_in(task, not_before_header));
     if (!due)

@@ -53,7 +53,8 @@ asio::awaitable<int> retry_peeker::read_queue(std::string name) {
 
 asio::awaitable<void> retry_peeker::visit(std::string source, browse::read_task task) {
     const bool is_retry = is_waiting_retry(task.message, source);
-    waiting_count_ += is_retry && source == queue_ ? 1 : 0; // the status counts it as ready
+    // The status has counted a retry in the work queue as ready, so add it to the waiting tasks.
+    waiting_count_ += is_retry && source == queue_ ? 1 : 0;
     if (is_retry && search_.check(task.message) && shown_count_ < options_.count) {
         ++shown_count_;
         show_(task.message);

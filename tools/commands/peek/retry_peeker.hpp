@@ -10,9 +10,10 @@
 
 namespace taskwire::tools::admin {
 
-/// Reads the tasks that wait for a retry, for `peek --retries`. Only the head of a retry queue
-/// expires, so each queue that it starts to read is copied whole, which keeps the order and the due
-/// times. *Lifetimes*: the session and the selection are borrowed.
+/// Reads the tasks that wait for a retry, for `peek --retries`. Only the task at the head of a
+/// retry queue can expire, so the order of the tasks must not change. Each retry queue that is read
+/// at all is therefore copied whole, which keeps the order and the due times.
+/// *Lifetimes*: the session and the selection are borrowed.
 class retry_peeker {
   public:
     retry_peeker(session& session, const peeker_options& options, stats::reader_options reader,

@@ -13,7 +13,8 @@ namespace taskwire::tools::producer {
 
 namespace {
 
-/// A leader that has lost its majority needs much longer to nack a message.
+/// A nack within this time of the last try counts as prompt. A leader that has lost its majority
+/// needs much longer to nack a message.
 constexpr std::chrono::seconds prompt_time_max{5};
 
 bool is_nacked(const doubtful_tasks::task& what) {
@@ -70,13 +71,15 @@ asio::awaitable<void> doubtful_tasks::ask(client on) {
     } catch (const error& fault) {
         if (fault.code() != reply_code::access_refused)
             throw;
-        answer_ = answer::filled; // as far as we may know
+        answer_ = answer::filled; // without the permission to ask, assume that the queue works
     }
 }
 
-/// An empty queue nacks a task that exceeds its max-length-bytes. The nack is the queue's own if it
-/// has come promptly, between two answers that only a working queue gives. Those are any counts of
-/// a classic queue, and counts with consumers.
+/// True if an empty queue has itself refused a task that was published again, as the queue does
+/// when the task exceeds its max-length-bytes. An unavailable queue causes nacks too. So a nack
+/// counts as a refusal only if it came promptly, and the queue was working both before and after
+/// the try. Any answer from a classic queue shows that the queue is working. For a quorum queue,
+/// the answer must show consumers or messages. `before` is the queue's answer before the try.
 asio::awaitable<bool> doubtful_tasks::is_refusing(client broker, answer before) {
     const auto is_nacked_again = [](const task& each) {
         return is_nacked(each) && each.last != attempt::first;
@@ -90,13 +93,15 @@ asio::awaitable<bool> doubtful_tasks::is_refusing(client broker, answer before) 
     try {
         if (!is_classic_)
             is_classic_ = co_await is_classic(broker);
-    } catch (const error&) { // the next try shows what has happened
+    } catch (const error&) { // the next try of the tasks will reveal a lasting problem
         co_return false;
     }
     co_return *is_classic_;
 }
 
-/// False also if the user may not find out. RabbitMQ 3 names the type only to a declaration.
+/// True if the queue is known to be classic; false if the user lacks the permission to find out.
+/// RabbitMQ 3 reveals a queue's type only when it refuses a declaration, so a declaration is the
+/// fallback.
 asio::awaitable<bool> doubtful_tasks::is_classic(client broker) {
     try {
         const queue_kind kind = co_await read_queue_kind(broker, queue_, pool_.broker());
@@ -115,8 +120,10 @@ asio::awaitable<bool> doubtful_tasks::is_classic(client broker) {
     co_return !found.traits.may_be_quorum();
 }
 
-/// A channel whose first message meets a quorum queue without a leader is refused all further ones
-/// until the old leader's node is back. Source: RabbitMQ 3.10.8, rabbit_fifo_client.erl, enqueue/3.
+/// Backs off if the last try has failed while the queue still did not answer, and then switches to
+/// a new channel. If a channel's first message reaches a quorum queue without a leader, the broker
+/// nacks all further messages on that channel until the old leader's node is back.
+/// Source: RabbitMQ 3.10.8, rabbit_fifo_client.erl, enqueue/3.
 asio::awaitable<void> doubtful_tasks::prepare_another_try() {
     const bool was_in_vain = std::any_of(
         tasks_.begin(), tasks_.end(), [](const task& each) { return each.last == attempt::blind; });
@@ -131,12 +138,16 @@ asio::awaitable<void> doubtful_tasks::prepare_another_try() {
     co_await tell_.change_channel();
 }
 
-/// An exchange returns a message by itself; a queue has to answer before it can refuse one.
+/// The failure of an `informed` try can be final. After a return, the next try is always informed,
+/// because the exchange returns a message without asking the queue. After a nack, the next try is
+/// informed only if the queue has answered, because an unavailable queue causes nacks too.
 doubtful_tasks::attempt doubtful_tasks::next_attempt(const task& what) const {
     return has_answered() || !is_nacked(what) ? attempt::informed : attempt::blind;
 }
 
-/// A queue that had to be asked for again was away.
+/// A task's failure is final if the queue does not exist, or if the queue was available and has
+/// refused the task. If the request for the counts had to be repeated (`asked_` > 1), the queue was
+/// unavailable for a while, so the task gets another try.
 doubtful_tasks::finding doubtful_tasks::judge(const task& what) const {
     if (answer_ == answer::none)
         return finding::unknown;

@@ -159,7 +159,8 @@ asio::awaitable<void> input_loop::feed_chunk() {
         sink_.end_batch();
     if (reads_pipe() && (batch.fault || is_stopped()))
         last_unparsed_line_ = last_unparsed_line(batch);
-    // With --whole, a refused record is all of the input, which may never end.
+    // With --whole, the input is a single record. Once that record is refused as too large, there
+    // is no reason to read the rest, which may never end.
     const bool is_rest_refused = options_.reading.records.cut == framing::whole &&
                                  !batch.records.empty() && !sink_.take_piece;
     if (batch.fault && !error_) {

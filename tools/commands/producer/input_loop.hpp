@@ -72,9 +72,9 @@ class input_loop {
     /// rest of the input cannot be read. Call run() only once.
     asio::awaitable<std::optional<advice>> run(task_sink sink);
     void stop();
-    /// Feeds the tasks that run() has left to `sink`, so that it can save them. A pipe is not read
-    /// further, because it may never end. Returns the error if the rest cannot be read. Call it
-    /// after run(), or instead of it.
+    /// Feeds the tasks that run() has not read to `sink`, so that the sink can save them. A pipe is
+    /// not read further, because it may never end. Returns the error if the rest cannot be read.
+    /// Call this function after run(), or instead of run().
     asio::awaitable<std::optional<advice>> feed_rest(task_sink sink);
     /// Like stop(), and also ends feed_rest().
     void abandon();

@@ -27,7 +27,8 @@ loss_detector::verdict loss_detector::add(stats::queue_status queue, std::uint64
         has_seen_other_consumer_ = true;
     const bool have_failed = count_new_failures(queue) >= explained_count_ + awaited;
     for (worker_report& each : queue.workers)
-        // Ignore finished tasks: each belongs to another producer, or its reply is on the way.
+        // Ignore the counts of finished tasks. Each of those tasks either belongs to another
+        // producer, or has a reply that is already on its way.
         each.done = 0;
     completion_.add({queue});
     if (!completion_.is_empty()) {

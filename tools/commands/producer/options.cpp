@@ -217,13 +217,16 @@ void check_target(const command_line& line, const raw_options& raw, producer_opt
                                       option_of(out.reading)));
 }
 
-/// Operands, rows and records count as lines, unless an option asks for exact bytes.
+/// True if the tasks are marked as lines, so that a worker appends a newline on the command's
+/// stdin. That applies to BODY operands, lines, CSV rows and JSON records, unless an option such as
+/// --null or --whole asks for the exact bytes.
 bool has_line_bodies(const producer_options& options) {
     return options.input != input_kind::files && options.reading.format != input_format::jsonl &&
            options.reading.records.cut == framing::lines;
 }
 
-/// A delayed task waits in queues that lead back to QUEUE.
+/// Checks --delay and --at. A delayed task waits in delay queues that are named after QUEUE and
+/// dead-letter to it, so QUEUE must be given, and must be short enough for those names.
 void check_delay(producer_options& out) {
     if (!out.delay && !out.begin_at)
         return;
@@ -264,7 +267,8 @@ void check_waiting(const command_line& line, const producer_options& out) {
         throw usage_error("--wait prints results, not ids; --print json shows both");
 }
 
-/// What --rejects holds must give the same tasks when it is fed again.
+/// Publishing the --rejects file must reproduce the same tasks, so each BODY must survive being
+/// written to that file and read back.
 void check_rejects(const producer_options& out) {
     if (!out.rejects.empty() && out.input == input_kind::bodies &&
         !survive_framing(out.bodies, out.reading.records))

@@ -14,7 +14,8 @@ namespace taskwire::tools::producer {
 
 namespace {
 
-constexpr std::chrono::seconds reader_patience{2}; // after a signal or --wait-timeout
+/// How long the producer waits for its output to be read after a signal or --wait-timeout.
+constexpr std::chrono::seconds reader_patience{2};
 constexpr std::chrono::seconds plain_interval{5};
 
 result_order result_order_of(const producer_options& options) {
@@ -90,7 +91,7 @@ int producer::run() {
     try {
         io_.run();
     } catch (...) {
-        finish(); // out of memory, perhaps: --rejects gets what is not confirmed
+        finish(); // even after bad_alloc, save the unconfirmed tasks in --rejects
         throw;
     }
     return finish();
@@ -142,12 +143,13 @@ client_options producer::make_client_options() {
     result.recovery.reconnect_for = reconnect.at_most;
     if (!options_.shared.reconnect)
         result.recovery.start_for = std::chrono::milliseconds::zero();
-    // A classic reply queue is on the node that would be left, and resent tasks still name it. Each
-    // of them would hold a worker's slot while its reply cannot be confirmed.
+    // Stay on a silent node if the reply queue is classic. That queue lives on this node, and the
+    // tasks that are published again would still name it in reply_to. Each of those tasks would
+    // occupy a worker's slot for as long as its reply cannot be confirmed.
     result.leave_silent_node = !options_.waits || options_.reply_queue_type == queue_type::quorum;
     result.on_event = [this](const any_client_event& event) {
         if (const auto* lost = std::get_if<client_event::lost>(&event)) {
-            blocked_ = false; // the broker tells the next connection again
+            blocked_ = false; // the broker blocks the next connection if the alarm lasts
             if (results_ && !shares_connection() && lost->why.code == errc::confirms_missed)
                 results_->replies().leave_host(lost->why.endpoint);
         }
@@ -177,7 +179,8 @@ asio::awaitable<void> producer::open_publisher() {
     publisher_options limits;
     limits.unconfirmed_count_max = options_.window_count;
     limits.unconfirmed_bytes_max = options_.window_bytes;
-    limits.waiting_count_max = options_.window_count; // all may have to be published again
+    // After a lost connection, the whole window may have to wait to be published again.
+    limits.waiting_count_max = options_.window_count;
     limits.waiting_bytes_max = options_.window_bytes;
     limits.confirm_timeout = options_.confirm_timeout;
     limits.on_loss = on_loss::publish_again;
@@ -185,7 +188,8 @@ asio::awaitable<void> producer::open_publisher() {
     publisher_ = co_await client_.open_publisher(limits);
 }
 
-/// The broker drops the confirms of a channel that closes, so it has to tell all of them before.
+/// Replaces the publisher's channel. The outstanding confirms are awaited first, because the broker
+/// drops the confirms of a channel that closes.
 asio::awaitable<void> producer::change_channel() {
     co_await publisher_.drain();
     co_await open_publisher();
@@ -198,7 +202,9 @@ asio::awaitable<void> producer::publish_input() {
         output_.emplace(strand_, STDOUT_FILENO);
         output_->on_taken([this] { changed_.now(); });
         output_->on_failure([this](std::error_code why) {
-            if (why == std::errc::broken_pipe) // tasks matter more than their ids
+            // Publishing the tasks matters more than printing their ids, so a closed pipe is no
+            // error.
+            if (why == std::errc::broken_pipe)
                 says_.warning("the reader of stdout has gone away; publishing continues");
             else
                 report_.on_output_failure("stdout", why.message());
@@ -248,13 +254,17 @@ asio::awaitable<void> producer::save_rest() {
             input_.abandon();
     };
     const std::optional<advice> obstacle = co_await input_.feed_rest(std::move(sink));
-    if (obstacle) // the cause of the stop decides the exit status
+    // Only print this error. The exit status comes from whatever has stopped the run.
+    if (obstacle)
         says_.error(obstacle->problem, obstacle->remedy);
-    if (signals_.count() == 0 || results_) // otherwise the reader has had its time
+    // After a signal without --wait, work() has already waited `reader_patience` for the reader.
+    if (signals_.count() == 0 || results_)
         co_await await_end();
 }
 
-/// Who reads our output may take his time, until we are told to end.
+/// Waits for the outstanding confirms, and until the output and the rejects have been read. The
+/// wait for their readers is unlimited until a signal comes, and then lasts `reader_patience` at
+/// most.
 asio::awaitable<void> producer::await_end() {
     const auto is_unread = [this] {
         return (output_ && output_->pending() > 0) || rejects_.pending() > 0;
@@ -332,7 +342,9 @@ int producer::finish() {
             report_.on_output_failure("stdout", nobody);
     }
     const bool is_fed_again = rejects_.is_fed_again();
-    // The old rejects may still be on their way through a pipe, or nothing may replace them.
+    // If the input was not read to its end, the --rejects file keeps its old contents in two cases.
+    // The input is a pipe, which may still have been delivering those contents. Or no task was
+    // settled, so that nothing would replace them.
     rejects_.finish(!input_.is_all_read() &&
                     (input_.reads_pipe() || ledger_.counts().settled() == 0));
     if (rejects_.pending() > 0)

@@ -44,7 +44,7 @@ class producer {
     using clock = std::chrono::steady_clock;
     enum class link_state {
         needed,
-        lost,     // and reported
+        lost,     // the connection is lost, and the loss has been reported
         released, // all tasks are settled: the connection may end
     };
 
@@ -93,7 +93,7 @@ class producer {
     strand strand_;
     connection_pool pool_;
     end_signals signals_;
-    wake_up changed_; // what work() waits for
+    wake_up changed_; // wakes work() when its state may have changed
     status_ticker progress_;
     input_loop input_;
     task_ledger ledger_;
@@ -110,7 +110,8 @@ class producer {
     doubtful_tasks doubtful_;
     link_state link_ = link_state::needed;
     bool blocked_ = false;
-    bool overdue_ = false; // a task that was given up still fills the library's window
+    /// True while a task whose confirm has timed out still occupies the publisher's window.
+    bool overdue_ = false;
 };
 
 } // namespace taskwire::tools::producer

@@ -71,9 +71,10 @@ asio::awaitable<void> publish_target::find_queue(client on) {
                           options_.queue, failed_queue));
 }
 
-/// Delayed tasks wait there. A rung with other arguments would lose them, or keep them for another
-/// time. If the user may not declare rungs, an administrator may have done it: publishing will
-/// tell.
+/// Declares the retry queues in which the delayed tasks will wait. An existing queue with other
+/// arguments is an error, because it would lose the tasks or delay them for the wrong time. A
+/// missing permission is no error: an administrator may have created the queues, and publishing
+/// will show whether they exist.
 asio::awaitable<void> publish_target::prepare_delay_queues(client on, task_start start,
                                                            std::optional<std::uint8_t> priority) {
     const auto times = needed_delay_queues(start, std::chrono::system_clock::now());
@@ -117,7 +118,8 @@ bool publish_target::lacks_delay_queue(task_start start,
            (rung && is_high_priority(priority) && !high_priority_.is_prepared(*rung));
 }
 
-/// The broker returns a message only if none of its queues exists.
+/// Checks that the queues of --cc and --bcc exist. Publishing would not reveal a missing one,
+/// because the broker returns a message only if it reaches no queue at all.
 asio::awaitable<void> publish_target::find_copied_queues(client on) {
     std::vector<std::string> names = options_.properties.cc;
     names.insert(names.end(), options_.properties.bcc.begin(), options_.properties.bcc.end());
@@ -129,9 +131,10 @@ asio::awaitable<void> publish_target::find_copied_queues(client on) {
     }
 }
 
-/// A policy with a length limit and `drop-head` makes a quorum queue take every task, and move its
-/// oldest ones to the failed queue, where they do not run. While nobody consumes, the numbers tell.
-/// The newest task stays, so there is nothing to ask after a single one.
+/// Warns if a policy has pushed tasks out of the queue. With a length limit and `drop-head`, a
+/// quorum queue confirms every task, but dead-letters its oldest tasks to the failed queue, where
+/// they do not run. The queue counts reveal that only while the queue has no consumers. The newest
+/// task always stays, so a run with a single task needs no check.
 asio::awaitable<void> publish_target::check_for_moved_tasks(client on, std::uint64_t confirmed) {
     if (options_.exchange || confirmed <= 1 || longest_delay_)
         co_return;

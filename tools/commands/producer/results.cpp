@@ -14,7 +14,8 @@ namespace taskwire::tools::producer {
 
 namespace {
 
-/// Text that is not UTF-8 is also added exactly, as NAME_base64.
+/// Adds `bytes` as the member `name`. JSON cannot hold bytes that are not UTF-8, so such bytes are
+/// also added without loss as NAME_base64.
 void add_bytes(nlohmann::ordered_json& to, const std::string& name, std::string_view bytes) {
     to[name] = bytes;
     if (!is_utf8(bytes)) {
@@ -57,7 +58,7 @@ std::string print_line(print_choice choice, const tracked_task& task) {
         return printable(task.id) + "\n";
     nlohmann::ordered_json line = identify(task);
     line["size"] = task.size;
-    // A file's name need not be UTF-8.
+    // Replace invalid bytes instead of throwing, because a file's name need not be UTF-8.
     return line.dump(-1, ' ', false, nlohmann::ordered_json::error_handler_t::replace) + "\n";
 }
 

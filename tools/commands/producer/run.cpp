@@ -19,7 +19,8 @@ namespace taskwire::tools::producer {
 
 namespace {
 
-/// What cannot be read or written would look like a success.
+/// Refuses a closed stdin or stdout that the run needs. Otherwise the run would read no tasks, or
+/// lose its output, and still look successful.
 void check_standard_descriptors(const producer_options& options) {
     if (options.input == input_kind::standard_input && was_closed(STDIN_FILENO))
         throw usage_error("stdin is closed; give a BODY or --file, or pipe tasks to stdin");
@@ -29,7 +30,8 @@ void check_standard_descriptors(const producer_options& options) {
         throw usage_error("stdout is closed; the results of --wait would be lost");
 }
 
-/// Called before anything is published: half of the files would be worse than none.
+/// Checks all files before anything is published, so that a mistyped name does not leave the run
+/// half done.
 void check_files(const producer_options& options) {
     for (const std::string& path : options.files)
         if (::access(path.c_str(), R_OK) != 0)
@@ -39,7 +41,8 @@ void check_files(const producer_options& options) {
                 exit_code::no_input);
 }
 
-/// After `--`, a `-` is a body, although it may be meant as stdin.
+/// True if the only BODY is a `-` after `--`, while stdin seems to have input. The `-` is then
+/// published as a body, although the user may have meant stdin.
 bool leaves_stdin_unread(const producer_options& options) {
     struct stat status{};
     return options.bodies == std::vector<std::string>{"-"} && ::fstat(STDIN_FILENO, &status) == 0 &&
@@ -69,7 +72,7 @@ int run(const invocation& call) {
         throw usage_error(std::format("no tasks to publish: give a BODY{}, or pipe tasks to stdin",
                                       options.is_dry_run ? " after QUEUE" : ""));
     if (is_terminal) {
-        options.input = input_kind::bodies; // there are none
+        options.input = input_kind::bodies; // with no bodies, so the run only creates the queue
         options.rejects.clear();            // a run without tasks would empty that file
     }
     check_standard_descriptors(options);

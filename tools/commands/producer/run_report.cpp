@@ -126,7 +126,9 @@ std::string run_report::describe_unread(std::uint64_t last_line) const {
                          : "stopped before the first line; nothing was sent";
 }
 
-/// Publishing the --rejects file must complete the input, or the user must learn that it does not.
+/// After an early stop, reports whether the --rejects file holds all of the unpublished input. If
+/// some input is missing from the file, the user gets a warning, because publishing the file would
+/// not finish the job.
 void run_report::report_saved_rest(const input_loop& input, bool is_fed_again) {
     const std::string& file = options_.rejects;
     const std::uint64_t unsent = ledger_.counts().unsent;

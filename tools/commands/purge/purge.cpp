@@ -130,7 +130,9 @@ asio::awaitable<void> purge(session& session, stats::status_reader& reader,
                         status.queue, stats::count_of(status.waiting.value_or(0), "task")));
 }
 
-/// `setting` comes from a file or the environment, which the workers of other queues may share.
+/// Refuses to purge a failed queue with a custom name that was not typed on the command line.
+/// `setting` comes from a file or the environment, so the workers of other queues may use the same
+/// failed queue.
 void refuse_shared_failed_queue(const std::string& setting, const std::string& queue) {
     if (!setting.empty() && !is_failure_action(setting) && setting != failed_queue_of(queue))
         throw usage_error(std::format(

@@ -168,8 +168,9 @@ std::chrono::seconds parse_period(std::string_view text) {
     return std::chrono::floor<std::chrono::seconds>(*time);
 }
 
-/// Rewrites one item of a day of week, such as `2-6` or `6#1`, with the names of Quartz's numbers.
-/// Returns nothing if it has the number 0, which Quartz lacks.
+/// Rewrites one item of the day-of-week field, such as `2-6` or `6#1`, with day names in place of
+/// the numbers. The numbers are read as in Quartz, where 1 is Sunday. Returns nothing if the item
+/// has the number 0, which Quartz lacks.
 std::optional<std::string> name_quartz_days(std::string_view item) {
     constexpr std::string_view names = "sunmontuewedthufrisat";
     const std::string_view suffix = item.substr(std::min(item.find_first_of("/#"), item.size()));
@@ -186,7 +187,9 @@ std::optional<std::string> name_quartz_days(std::string_view item) {
         } else {
             result += names.substr(3 * static_cast<std::size_t>(day[digit] - '1'), 3);
             result += day.find_first_of("Ll") != std::string_view::npos ? "L" : "";
-            result += is_open_range ? "-sat" : ""; // here the week would end on Sunday
+            // Quartz ends an open range such as `2/2` on Saturday, whereas taskwire would include
+            // Sunday.
+            result += is_open_range ? "-sat" : "";
         }
         result += days.empty() ? "" : "-";
     }

@@ -9,7 +9,8 @@ namespace {
 
 using namespace std::chrono_literals;
 
-/// Every date falls on every weekday within this time, even 29 February around the year 2100.
+/// The search for a match ends after this time. Within it, every date falls on every weekday at
+/// least once, even 29 February around the year 2100, which is not a leap year.
 constexpr std::chrono::years calendar_cycle{41};
 
 bool matches_day(const cron_pattern& pattern, std::chrono::sys_days day) {

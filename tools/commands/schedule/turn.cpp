@@ -152,8 +152,9 @@ asio::awaitable<history> turn::acquire(std::chrono::seconds wait_max) {
 }
 
 /// Reads the broker's clock by rejecting a marker: the state queue dead-letters the marker to
-/// itself, stamped with the broker's time. Under an at-least-once dead-letter policy, RabbitMQ 3.10
-/// returns only 32 markers.
+/// itself, stamped with the broker's time. Returns nothing if the marker does not come back. That
+/// happens on RabbitMQ 3.10 under an at-least-once dead-letter policy, where only the first 32
+/// markers return.
 asio::awaitable<std::optional<clock_reading>> turn::read_clock() {
     const delivery marker = co_await read_to_end();
     const std::string nonce(marker.body());

@@ -105,8 +105,9 @@ auto trouble_of(const queue_status& queue) {
                       has_sick_worker, queue.failed > 0U, is_unserved, queue.ready > 0U);
 }
 
-/// The columns of `taskwire status`, with rates before the last one. Their cells take only elements
-/// of `state.queues`.
+/// The columns of `taskwire status`, with the rate columns inserted before the last column. The
+/// rate columns must be given an element of `state.queues` itself, not a copy, because they find
+/// the queue's trend by the element's address.
 std::vector<queue_column> columns_with_rates(const top_state& state) {
     using status = const queue_status&;
     const auto trend_of = [&state](status queue) -> const trend& {

@@ -20,7 +20,8 @@ namespace taskwire::tools::topology {
 
 namespace {
 
-/// The user may not read the queue, so its zero is no proof.
+/// The message for a queue that reports no tasks, but that the user may not read. Without a
+/// basic.get, a count of zero does not prove that the queue is empty.
 std::string doubt(const std::string& queue) {
     return std::format("cannot check whether '{}' holds tasks: no permission to read it", queue);
 }
@@ -112,7 +113,9 @@ asio::awaitable<std::vector<planned_queue>> audit::plan() {
     co_return result;
 }
 
-/// Without --schedule, a missing permission or another queue of that name is no error.
+/// True if the plan includes the queue that holds the schedule's state. Without --schedule, a
+/// comparison includes that queue only if it exists with taskwire's arguments. A missing
+/// permission, or an unrelated queue of that name, is then no error.
 asio::awaitable<bool> audit::includes_schedule(std::string queue, broker_facts facts) {
     if (options_.has_schedule || options_.what != action::compare)
         co_return options_.has_schedule;
@@ -143,8 +146,9 @@ asio::awaitable<void> audit::compare(std::vector<planned_queue> planned) {
     co_await check_policies(planned);
 }
 
-/// Declared with the same arguments, a queue stays as it is; with others, too, but the broker
-/// names the first difference. That takes the configure permission.
+/// Compares an existing queue with its plan by declaring it. The declaration never changes the
+/// queue, but if the arguments differ, the broker's refusal names the first difference. Declaring
+/// needs the configure permission.
 asio::awaitable<std::string> audit::state_of(planned_queue queue) {
     std::optional<std::uint32_t> ready;
     try {
@@ -189,7 +193,8 @@ asio::awaitable<void> audit::check_policies(std::vector<planned_queue> planned) 
         status_ = to_int(exit_code::failed_tasks);
 }
 
-/// AMQP has no method that tells whether a binding is there without making it.
+/// Checks only that the exchanges exist, because AMQP cannot test for a binding without creating
+/// it.
 asio::awaitable<void> audit::show_bindings(std::size_t width) {
     const std::vector<binding> bindings = bindings_of(options_.shared);
     for (const binding& each : bindings) {
@@ -248,7 +253,8 @@ asio::awaitable<void> audit::prune(std::string queue) {
     }
 }
 
-/// Without the API, this asks for each time that may have been used.
+/// Returns the existing retry queues that the current options do not use. Without the management
+/// API, queues cannot be listed, so this asks for the queue of each delay that may have been used.
 asio::awaitable<std::vector<audit::rung>> audit::find_unused(std::string queue) {
     std::vector<rung> result;
     std::vector<std::string> names;
@@ -302,7 +308,7 @@ asio::awaitable<std::string> audit::find_obstacle(std::string queue, std::vector
     co_return std::string{};
 }
 
-/// "" if the rung is surely empty.
+/// Returns why the retry queue may hold tasks; "" if it is certainly empty or does not exist.
 asio::awaitable<std::string> audit::find_tasks(std::string name) {
     const queue_answer answer = co_await survey(control_, name);
     if (const auto* none = std::get_if<no_count>(&answer))

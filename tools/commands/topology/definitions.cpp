@@ -50,7 +50,9 @@ std::string render_commands(const std::vector<planned_queue>& queues, const tena
             std::format(R"(^({0}|{1}|{0}\.((retry|lease|reply)\..+|roll-call|schedule))$)", queue,
                         quoted_for_pattern(failed)));
     }
-    for (const limit_queues& each : whose.limits) { // they expire, so workers declare them again
+    for (const limit_queues& each : whose.limits) {
+        // The queues of a shared limit expire, so workers need the permission to declare them
+        // again.
         read.push_back(
             std::format(R"(^{}(\.waiting|\.starts)?$)", quoted_for_pattern(each.permits.name())));
         configured.push_back(read.back());
@@ -65,7 +67,8 @@ std::string render_commands(const std::vector<planned_queue>& queues, const tena
     std::string rights =
         std::format("rabbitmqctl set_permissions {} {}", vhost_option(whose.vhost),
                     shell_operands({whose.user, configurable, writable, readable}));
-    std::replace(rights.begin(), rights.end(), '\n', ' '); // it stays a comment
+    // The command is printed as a shell comment, which a newline in a name would end.
+    std::replace(rights.begin(), rights.end(), '\n', ' ');
     return std::format(R"(# Queues that exist stay as they are.
 file=$(mktemp) && chmod 644 "$file"
 cat >"$file" <<'END'
