@@ -84,7 +84,7 @@ class Recipes(PageCase):
 
     def replay(self, sessions):
         """Checks that each command prints what the page shows; returns their number."""
-        steps = re.findall(r"^\$ (.*)\n((?:[^$].*\n)*)", "".join(sessions), re.M)
+        steps = re.findall(r"^\$ (.*)\n((?:(?!\$ ).*\n)*)", "".join(sessions), re.M)
         for line, shown in steps:
             self.assertEqual(self.shell(line), shown, line)
         return len(steps)
@@ -94,9 +94,7 @@ class Recipes(PageCase):
         self.assertGreater(self.replay(blocks("console")), 20)
 
     def test_the_tutorial_prints_what_it_shows(self):
-        page = ["tools/docs/tutorial.md"]
-        (self.home / "work").write_text(*blocks("sh", page))
-        self.assertGreater(self.replay(blocks("console", page)), 10)
+        self.assertGreater(self.replay(blocks("console", ["tools/docs/tutorial.md"])), 20)
 
     def test_the_page_on_handlers_prints_what_it_shows(self):
         page = ["tools/docs/handlers.md"]
