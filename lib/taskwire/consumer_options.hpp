@@ -49,7 +49,8 @@ enum class on_close {
     /// If the client has declared the queue: `keep_order` with x-single-active-consumer, and else
     /// `keep_attempts`. Otherwise the consumer is cancelled only to protect its acknowledgements,
     /// in a drain, or if the deliveries may have been returned before. So closes cost a message one
-    /// attempt at most, and a standby's order holds only at the first handover.
+    /// attempt at most, and a standby's order holds only at the first handover. A consumer of a
+    /// quorum queue that has an x-priority does not keep the order.
     automatic,
     keep_attempts, ///< cancels and returns them
     /// Neither a close nor a drain cancels the consumer, so a standby gets all messages in order.
@@ -109,7 +110,8 @@ struct consumer_options {
     /// x-delivery-limit or x-dead-letter-exchange. Turn it off if a policy sets one of them.
     bool save_at_delivery_limit = true;
     /// The queue for those copies, and for messages that `run` gives up; empty is `QUEUE.failed`.
-    /// With a name, a temporary queue or one with a dead-letter exchange also gives up to it.
+    /// If you name one, it also gets the messages of a temporary queue, and of a queue with a
+    /// dead-letter exchange. `on_throw::reject` still rejects them.
     shared_string failed_queue{};
     /// A task that arrives before its `task_options::delay` is over goes back to a retry queue.
     /// This does not apply to a stream, `no_ack`, `on_demand`, or an exclusive or auto-delete

@@ -100,8 +100,8 @@ class loop_client {
         std::uint64_t number = 0; ///< 0: none
     };
 
-    /// An additional publisher with a channel of its own, so its messages do not fail when the
-    /// broker closes another publisher's channel. Copies of the handle share the channel. The
+    /// An additional publisher with a channel of its own, so it need not resend its messages when
+    /// the broker closes another publisher's channel. Copies of the handle share the channel. The
     /// channel closes when the last copy is destroyed and all messages have their outcomes.
     class publisher {
       public:

@@ -45,6 +45,8 @@ struct task_options {
     std::optional<std::uint8_t> priority{};
     shared_string type{};
     shared_string content_type{};
+    /// Set `taskwire-line` to true if the worker's command needs a newline after the body, as
+    /// `while read` does.
     shared_table headers{};
     /// How long `submit` waits for the confirm, or `call` for the result, including outages. The
     /// default is `work_queue_options::timeout`; for `call`, the task's delay is added to that

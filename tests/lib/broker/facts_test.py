@@ -1,7 +1,7 @@
 """Compares a real broker with `broker_facts`, and its errors with the texts that we match.
 
 A case of a fact has that fact's name. If one fails on a new RabbitMQ, change the fact in
-lib/taskwire/detail/broker, and the table in tools/docs/reference.md. The probes use pika, so they do
+lib/taskwire/detail/broker, and the table in tools/docs/exceptions.md. The probes use pika, so they do
 not depend on our client. chaos/away_test.py has the texts that need a cluster.
 """
 import base64
