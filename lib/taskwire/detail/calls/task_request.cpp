@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include <taskwire/detail/task_format/headers.hpp>
+#include <taskwire/detail/task_format/task_delay.hpp>
 
 namespace taskwire::detail {
 
@@ -45,7 +46,6 @@ void task_request::observe(const records& client, std::string_view queue) {
 
 failure task_request::check() const {
     constexpr std::chrono::years delay_max{100};
-    constexpr std::chrono::days ttl_max{3650}; // RabbitMQ closes the channel for more
     const auto invalid = [](const char* text) {
         return failure_with(make_error_code(std::errc::invalid_argument), text);
     };
@@ -55,7 +55,7 @@ failure task_request::check() const {
         return invalid("a task's start must be within a hundred years");
     if (ttl && start.is_given())
         return invalid("a delayed task would lose its `ttl`; omit one of them");
-    if (ttl && (ttl->count() <= 0 || *ttl > ttl_max))
+    if (ttl && (ttl->count() <= 0 || *ttl > task_format::ttl_max))
         return invalid("a task's `ttl` must be from 1 ms to ten years; omit it for no expiry");
     if (timeout && timeout->count() <= 0)
         return invalid("a task's `timeout` must be positive; for none, give milliseconds::max()");

@@ -22,9 +22,9 @@ std::optional<std::chrono::milliseconds> time_in(const delivery& task, std::stri
 }
 
 std::chrono::milliseconds parse_milliseconds(std::string_view digits) {
-    std::uint32_t ms = 0;
+    std::int64_t ms = 0;
     std::from_chars(digits.data(), digits.data() + digits.size(), ms);
-    return std::chrono::milliseconds{ms};
+    return std::clamp<std::chrono::milliseconds>(std::chrono::milliseconds{ms}, {}, ttl_max);
 }
 
 std::chrono::milliseconds time_of_retry_queue(std::string_view name) {

@@ -12,7 +12,9 @@ namespace taskwire::detail::task_format {
 
 /// A header in milliseconds, limited so that arithmetic on it cannot overflow.
 std::optional<std::chrono::milliseconds> time_in(const delivery& task, std::string_view name);
-/// Returns 0 if the text is not a number.
+/// The longest TTL. RabbitMQ closes the channel of a message with a longer one.
+inline constexpr std::chrono::days ttl_max{3650};
+/// Parses a TTL. Returns 0 if the text is not a number.
 std::chrono::milliseconds parse_milliseconds(std::string_view digits);
 std::chrono::milliseconds time_of_retry_queue(std::string_view name);
 /// The most recent dead-lettering, which the broker lists first.

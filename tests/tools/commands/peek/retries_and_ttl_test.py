@@ -6,6 +6,7 @@ import worker_support
 from selection_support import SelectionCase
 from worker_support import until
 
+DAY_S = 86_400
 LOOKS = (("peek", "--copy"), ("cancel", "--dry-run", "--match", "*"))
 
 
@@ -86,6 +87,13 @@ class TimeToLive(SelectionCase):
                 self.look(command)
             left_s = self.seconds_left()
             self.assertTrue(200 - (time.time() - start) <= left_s <= 201, left_s)
+
+    def test_a_ttl_of_more_than_32_bits_is_kept_too(self):
+        self.produce()
+        self.channel.confirm_delivery()
+        self.publish(b"task", expiration=str(100 * DAY_S * 1000), timestamp=int(time.time()) - 40 * DAY_S)
+        self.look(LOOKS[0])
+        self.assertEqual(round(self.seconds_left() / DAY_S), 60)
 
     def test_a_live_task_keeps_its_whole_ttl_if_the_start_is_wrong_or_unknown(self):
         self.produce()
