@@ -74,8 +74,7 @@ struct connect_options {
     std::function<void(const endpoint&)> on_connected{};
 
     /// A consumer's consecutive acknowledgements that leave in the same write become one frame with
-    /// `multiple`, which costs the broker less. Only `consumer_options::ack_delay` delays one for
-    /// that.
+    /// `multiple`, which costs the broker less. See also `consumer_options::ack_delay`.
     bool merge_acks = true;
 
     /// The memory of bodies of 16 KiB and more is kept for later ones, up to this many bytes. What

@@ -3,6 +3,7 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string_view>
 
 #include <taskwire/enum_name.hpp>
@@ -99,12 +100,16 @@ struct consumer_options {
     /// a client. Not for streams, `no_ack`, or the only consumer of an auto-delete queue.
     bool on_demand = false;
     taskwire::on_close on_close = taskwire::on_close::automatic;
-    /// An acknowledgement waits up to this long for others, so that one frame covers them all. They
-    /// are sent earlier once they make up half of the prefetch, or 128 without a prefetch limit,
-    /// and before any other frame of the channel. A crash or a lost connection repeats their
-    /// messages. They count against the prefetch, so make that twice the number of concurrent
-    /// handlers. It has no effect without `connect_options::merge_acks`.
-    std::chrono::milliseconds ack_delay{0};
+    /// How long an acknowledgement may wait for others, so that one frame covers them all. By
+    /// default it waits up to 2 ms, and only while the program finishes deliveries faster than a
+    /// nearby broker sends them. They leave when they make up the whole prefetch or about 128
+    /// deliveries, and before any other frame of the channel. A crash or a lost connection repeats
+    /// their messages.
+    ///
+    /// With 0, none waits. With another value, those of slower handlers wait too, until they make
+    /// up half of the prefetch; so make that twice the number of concurrent handlers. None waits
+    /// without `connect_options::merge_acks`.
+    std::optional<std::chrono::milliseconds> ack_delay{};
     /// RabbitMQ 4 discards a message of a quorum queue after 20 requeues. So after 15, the consumer
     /// copies it to the failed queue, and then rejects it. It does not if the client has declared
     /// x-delivery-limit or x-dead-letter-exchange. Turn it off if a policy sets one of them.

@@ -41,8 +41,8 @@ std::string_view name_of(detail::name_tag, on_drain value);
 
 /// The options of `consumer::run`.
 struct run_options {
-    /// Handlers at a time. A lower prefetch is raised to it, or with an `ack_delay` to twice as
-    /// much; for a stream or an exclusive consumer it is an error.
+    /// Handlers at a time. A lower prefetch is raised to it, or to twice as much if you have
+    /// set an `ack_delay`. For a stream or an exclusive consumer, a lower prefetch is an error.
     std::uint16_t concurrency = 1;
     taskwire::on_throw on_throw = taskwire::on_throw::requeue;
     /// The shortest pause before a retry. It takes a handler's place meanwhile, unless the delivery

@@ -25,7 +25,8 @@ taskwire_proto_test(channel machine channel_test.cpp request_test.cpp close_test
     pending_settlements_test.cpp)
 taskwire_proto_test(publish machine publish_test.cpp confirm_test.cpp return_test.cpp)
 taskwire_proto_test(consume machine consume_test.cpp cancel_test.cpp content_test.cpp bulk_test.cpp
-    fault_test.cpp limit_test.cpp merged_acks_test.cpp delayed_acks_test.cpp)
+    fault_test.cpp limit_test.cpp merged_acks_test.cpp delayed_acks_test.cpp
+    default_ack_delay_test.cpp)
 taskwire_proto_test(window memory flush_wait_test.cpp publish_window_test.cpp publish_loss_test.cpp
     rejection_test.cpp ../support/allocations.cpp)
 taskwire_proto_test(walk machine walk_test.cpp)

@@ -33,7 +33,7 @@ TEST_CASE("delayed acknowledgements leave at the first one's deadline, in one fr
     talk.client(delayed_acks_of({4})).pass(9ms).pass(1ms).expect(single_ack(4)).replay();
 }
 
-TEST_CASE("delayed acknowledgements leave when they make up half of the prefetch") {
+TEST_CASE("delayed acknowledgements of slow deliveries leave at half of the prefetch") {
     auto talk = four_with_prefetch(7);
     talk.client(delayed_acks_of({1, 2})).client(delayed_acks_of({3})).expect(merged_ack(3));
     talk.check([](world& w) { CHECK(w.machine.deadline() > w.now + 10ms); }).replay_once();

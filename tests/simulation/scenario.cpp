@@ -179,8 +179,11 @@ void draw_late_exchange(scenario& drawn, dice roll) {
 }
 
 void draw_ack_delay(scenario& drawn, dice roll) {
-    if (drawn.merges_acks && roll.chance(50))
-        drawn.ack_delay = std::chrono::milliseconds{roll.between(1, 2'000)};
+    if (!drawn.merges_acks || !roll.chance(50))
+        return;
+    drawn.ack_delay = std::chrono::milliseconds{roll.between(1, 2'000)};
+    if (roll.chance(30))
+        drawn.ack_delay.reset();
 }
 
 void draw_bad_messages(scenario& drawn, dice roll) {

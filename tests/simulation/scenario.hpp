@@ -2,6 +2,7 @@
 
 #include <array>
 #include <chrono>
+#include <optional>
 #include <vector>
 
 #include <simulation/basics.hpp>
@@ -80,7 +81,7 @@ struct scenario {
     duration work_max{};
     unsigned ack_multiple = 0;
     bool merges_acks = false;
-    std::chrono::milliseconds ack_delay{0};
+    std::optional<std::chrono::milliseconds> ack_delay{0}; ///< empty: the default
     unsigned hand_back = 0;
     unsigned stale_ack = 0;
     unsigned wrong_ack = 0;

@@ -147,10 +147,11 @@ void worker::settle_worked(time_point now) {
 void worker::settle_one(job& each, time_point now) {
     each.settled = true;
     const bool requeue = roll_->chance(options_->hand_back);
-    if (const auto delay = options_->ack_delay; !requeue && delay != 0ms)
+    const auto deadline = now + options_->ack_delay.value_or(proto::ack_pace::delay);
+    if (!requeue && options_->ack_delay != 0ms)
         note_settlement(
-            owner_->machine().ack_delayed(channel_, each.tag, delay, now),
-            {.deliveries = each.number, .count = 1, .deadline = now + delay, .tag = each.tag});
+            owner_->machine().ack_delayed(channel_, each.tag, options_->ack_delay, now),
+            {.deliveries = each.number, .count = 1, .deadline = deadline, .tag = each.tag});
     else if (!requeue && options_->merges_acks)
         note_settlement(owner_->machine().ack_merged(channel_, each.tag),
                         {each.number, 1, each.consumer});
@@ -224,7 +225,7 @@ void worker::judge_ack_delay(rule_coverage& rules, time_point now) const {
         return;
     rules.check(rule::ack_delay_is_bounded,
                 now <= missing.front().deadline &&
-                    (options_->prefetch == 0 || 2 * missing.size() <= options_->prefetch));
+                    (options_->prefetch == 0 || missing.size() < options_->prefetch));
 }
 
 } // namespace taskwire::simulation

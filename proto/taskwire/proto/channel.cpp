@@ -154,14 +154,19 @@ bool channel::has_unsent_cancel() const {
     return false;
 }
 
-void channel::note_delivery(std::string_view consumer_tag, std::uint64_t delivery_tag) {
-    last_tag_ = delivery_tag;
+void channel::note_delivery(const spec::basic::deliver& method, time_point now) {
+    last_tag_ = method.delivery_tag;
     if (recovering)
         return;
-    const auto found = find_consumer(consumers_, consumer_tag);
+    const auto found = find_consumer(consumers_, method.consumer_tag);
     const auto from = found == consumers_.end() ? consumer{} : found->second;
-    if (!from.no_ack)
-        unacknowledged.open(delivery_tag, from.number);
+    if (from.no_ack)
+        return;
+    if (unacknowledged.outstanding() == 0)
+        pace.begin_period(now);
+    if (method.redelivered) // a program that keeps crashing must still make progress
+        pace.give_up_period();
+    unacknowledged.open(method.delivery_tag, from.number);
 }
 
 void channel::begin_recover() {

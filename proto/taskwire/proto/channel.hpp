@@ -11,6 +11,7 @@
 
 #include <taskwire/enum_name.hpp>
 #include <taskwire/frame.hpp>
+#include <taskwire/proto/ack_pace.hpp>
 #include <taskwire/proto/commit_wait.hpp>
 #include <taskwire/proto/delayed_acks.hpp>
 #include <taskwire/proto/event.hpp>
@@ -85,6 +86,7 @@ struct pending_request {
     method_id method{};
     std::string arguments;
     bool sent = false;
+    time_point sent_at{};
 };
 
 /// What a channel promises for publishes and acknowledgements. Any mode but `plain` is final.
@@ -126,6 +128,7 @@ class channel {
     ledger unacknowledged;
     pending_settlements pending;
     delayed_acks delayed;
+    ack_pace pace;
     std::string held_settlements; ///< as frames: see must_hold_settlements
     /// When its last settlement or basic.consume was written; `never` while one waits for that.
     time_point active_at = time_point::min();
@@ -162,8 +165,8 @@ class channel {
     /// merged.
     bool may_delay_acks() const { return requests.empty() && mode != channel_mode::transaction; }
 
-    /// Keeps track of a tag that came with a delivery.
-    void note_delivery(std::string_view consumer_tag, std::uint64_t delivery_tag);
+    /// Keeps track of a delivery that has arrived at `now`.
+    void note_delivery(const spec::basic::deliver& method, time_point now);
     void note_got(bool no_ack, std::uint64_t delivery_tag);
     /// The broker takes back all unacknowledged deliveries, also those sent before recover-ok.
     void begin_recover();

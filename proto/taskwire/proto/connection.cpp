@@ -197,7 +197,7 @@ bool connection::next_whole_delivery() {
     if (size == 0)
         return false;
     input_.consume(size);
-    where->note_delivery(method.consumer_tag, method.delivery_tag);
+    where->note_delivery(method, deadlines_.now());
     event_ = event::delivery{where->id, method, &whole_message_};
     return true;
 }

@@ -116,10 +116,17 @@ class connection {
     /// Like `send` of a basic.ack, but consecutive calls for a consumer's oldest deliveries share
     /// one frame with `multiple`, until `output` hands it out or any other frame is queued.
     [[nodiscard]] std::error_code ack_merged(channel_id where, std::uint64_t delivery_tag);
-    /// Like `ack_merged`, but it waits up to `delay` for others: see `delayed_acks`. The delivery
-    /// counts as settled at once. Any other frame of the channel, and a close, ends the wait.
+    /// Like `ack_merged`, but it waits up to `delay` for others. Without a `delay`, it waits only
+    /// if the broker is near and the delivery was quick: see `ack_pace`. The delivery counts as
+    /// settled at once. Any other frame of the channel, and a close, ends the wait.
     [[nodiscard]] std::error_code ack_delayed(channel_id where, std::uint64_t delivery_tag,
-                                              std::chrono::milliseconds delay, time_point now);
+                                              std::optional<std::chrono::milliseconds> delay,
+                                              time_point now);
+    /// The same for a basic.ack with `multiple`.
+    [[nodiscard]] std::error_code ack_up_to_delayed(channel_id where, std::uint64_t delivery_tag,
+                                                    std::optional<std::chrono::milliseconds> delay,
+                                                    time_point now);
+    bool has_delayed_acks() const { return !ack_deadlines_.empty(); }
     /// Lowers `close_timeout` for the closes that begin from now on.
     void limit_close_timeout(std::chrono::milliseconds longest) {
         options_.close_timeout = std::min(options_.close_timeout, longest);
@@ -292,6 +299,8 @@ class connection {
         if (!target.delayed.empty()) [[unlikely]]
             write_delayed_acks(target);
     }
+    std::error_code delay_ack(channel& target, spec::basic::ack method, bool is_quick,
+                              std::optional<std::chrono::milliseconds> delay, time_point now);
     void write_delayed_acks(channel& target);
     void drop_delayed_acks(channel& target);
 
@@ -394,6 +403,7 @@ class connection {
     std::size_t login_size_ = 0; ///< bytes of start-ok
     terms terms_;
     deadlines deadlines_;
+    duration round_trip_ = duration::max(); ///< the shortest time that a request has taken
 
     block_pool* pool_ = nullptr;
     input_buffer input_;

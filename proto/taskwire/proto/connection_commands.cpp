@@ -85,6 +85,7 @@ void connection::send_next_request(channel& where) {
     assert(state_ == connection_state::open && (where.accepts_commands()));
     auto& next = where.requests.front();
     next.sent = true;
+    next.sent_at = deadlines_.now();
     note_sent(where, next);
     write_method(where.id.number, next.method, next.arguments);
     if (next.method == spec::connection::update_secret::id)

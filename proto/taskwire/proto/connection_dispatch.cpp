@@ -182,6 +182,7 @@ void connection::on_reply(channel& where, method_id method, std::string_view arg
                        "arguments of " + std::string{info->name}, method);
 
     const auto request = where.requests.pop_front();
+    round_trip_ = std::min(round_trip_, deadlines_.now() - request.sent_at);
     forget_answered_timers();
     where.is_flushing = false; // the broker is past the last barrier
     namespace b = spec::basic;
@@ -251,7 +252,7 @@ void connection::on_content(channel& where) {
     switch (where.incoming.method().packed()) {
     case b::deliver::id.packed():
         if (b::deliver method; decode(arguments, method)) {
-            where.note_delivery(method.consumer_tag, method.delivery_tag);
+            where.note_delivery(method, deadlines_.now());
             event_ = event::delivery{where.id, method, &message};
         }
         return;

@@ -10,57 +10,71 @@
 
 namespace taskwire::proto {
 
-/// The acknowledgements of a channel that wait for others, to share a frame with them.
-///
-/// They wait until the first one's deadline, or until they make up half of the prefetch, so that
-/// the broker can refill one half while the program works on the other. The ledger has settled them
-/// already, so no other settlement of the channel may be written before them.
+/// The acknowledgements of a channel that wait for others, to share a frame with them. The ledger
+/// has settled them already, so no other settlement of the channel may be written before them.
 class delayed_acks {
   public:
     struct ack {
         std::uint64_t tag;
         std::uint32_t consumer;
+        bool multiple = false;
     };
 
-    /// The limit for a consumer without a prefetch limit.
-    static constexpr std::size_t count_max_without_prefetch = 128;
-
     bool empty() const { return acks_.empty(); }
-    /// `never` while it is empty.
+    /// That of the first acknowledgement; `never` while it is empty.
     time_point deadline() const { return deadline_; }
-    bool is_due(std::uint16_t prefetch, time_point now) const {
-        return now >= deadline_ ||
-               acks_.size() >= (prefetch == 0 ? count_max_without_prefetch : prefetch / 2U);
-    }
+    void set_deadline(time_point deadline) { deadline_ = deadline; }
+    bool is_due(time_point now) const { return now >= deadline_ || delivery_count_ >= group_size_; }
 
-    /// Settles an outstanding delivery in the ledger, and keeps its acknowledgement.
-    void add(ledger& unacknowledged, ack added, time_point deadline) {
-        acks_.push_back(added);
-        if (acks_.size() == 1)
-            deadline_ = deadline;
+    /// Settles outstanding deliveries in the ledger, and keeps their acknowledgement. The group is
+    /// due once it covers `group_size` deliveries.
+    void add(ledger& unacknowledged, ack added, std::size_t group_size) {
+        const std::size_t outstanding_count = unacknowledged.outstanding();
         unacknowledged.settle(added.tag);
+        while (added.multiple && unacknowledged.settle_up_to(added.tag)) {
+        }
+        acks_.push_back(added);
+        delivery_count_ += outstanding_count - unacknowledged.outstanding();
+        group_size_ = group_size;
         mergeable_up_to_ = unacknowledged.settled_up_to();
     }
 
-    /// Empties it, and then calls `write(tag, consumer)` for each, in the order of the tags. The
-    /// consumer is 0 if a lower tag may be outstanding, because a frame with `multiple` would
-    /// settle that too.
+    /// A cheaper `add` for the usual case: the delivery is the oldest one, the last acknowledgement
+    /// can cover it, and the group is not due afterwards. Otherwise it returns false.
+    bool extend(ledger& unacknowledged, std::uint64_t tag, time_point now) {
+        if (acks_.empty() || delivery_count_ + 1 >= group_size_ || now >= deadline_)
+            return false;
+        ack& last = acks_.back();
+        if (last.tag + 1 != tag || unacknowledged.consumer_if_oldest(tag) != last.consumer)
+            return false;
+        unacknowledged.settle(tag);
+        last = {tag, last.consumer, true};
+        ++delivery_count_;
+        mergeable_up_to_ = unacknowledged.settled_up_to();
+        return true;
+    }
+
+    /// Empties it, and then calls `write` with each, in the order of the tags. The consumer is 0 if
+    /// a lower tag may be outstanding, because a frame with `multiple` would settle that too.
     template <class Write>
     void release(Write&& write) {
         auto released = std::exchange(acks_, {});
         deadline_ = never;
+        delivery_count_ = 0;
         std::ranges::sort(released, {}, &ack::tag);
         for (const ack& each : released)
-            write(each.tag, each.tag <= mergeable_up_to_ ? each.consumer : 0);
+            write(ack{each.tag, each.tag <= mergeable_up_to_ ? each.consumer : 0, each.multiple});
         released.clear();
         acks_ = std::move(released); // its memory serves the next ones
     }
 
   private:
     std::vector<ack> acks_;
+    std::size_t delivery_count_ = 0;
+    std::size_t group_size_ = 0;
     time_point deadline_ = never;
-    /// As of the last `add`. At a release, the ledger may already lack the tag of a basic.nack that
-    /// is written afterwards.
+    /// As of the last acknowledgement. At a release, the ledger may already lack the tag of a
+    /// basic.nack that is written afterwards.
     std::uint64_t mergeable_up_to_ = 0;
 };
 

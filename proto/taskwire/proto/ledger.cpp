@@ -34,6 +34,14 @@ std::size_t ledger::count_of(std::uint32_t consumer) const {
     return count;
 }
 
+std::size_t ledger::count_up_to(std::uint64_t tag) const {
+    std::size_t count = 0;
+    for (const auto* next = tags_.front(); next != nullptr && next->tag <= tag;
+         next = tags_.after(*next))
+        ++count;
+    return count;
+}
+
 std::uint64_t ledger::last_outstanding_up_to(std::uint64_t tag) const {
     std::uint64_t last = 0;
     for (const auto* next = tags_.front(); next != nullptr && next->tag <= tag;

@@ -64,6 +64,8 @@ class ledger {
     std::size_t outstanding() const { return tags_.size(); }
     /// The outstanding tags of one consumer. Costs O(outstanding).
     std::size_t count_of(std::uint32_t consumer) const;
+    /// The outstanding tags that are <= `tag`. Costs O(those).
+    std::size_t count_up_to(std::uint64_t tag) const;
     /// An upper bound on the consumers and gets of the outstanding tags that are <= `tag`.
     std::size_t source_count_up_to(std::uint64_t tag) const;
     /// The highest outstanding tag; 0 when there is none.

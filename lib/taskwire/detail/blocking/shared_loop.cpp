@@ -170,7 +170,7 @@ bool shared_loop::read_directly(waiter& who) {
     const bool is_reactor_due =
         instant > reactor_seen_ + stream::loan_max || instant > armed_for_ - 2 * stream::loan_max;
     if (!errands_.read || is_reactor_due || instant < read_in_vain_ + direct_read_pause ||
-        errands_.read->pending_.write || errands_.read->has_delayed_acks_ ||
+        errands_.read->pending_.write || errands_.read->machine_.has_delayed_acks() ||
         !errands_.read->stream_.lend())
         return false;
     const auto from = std::exchange(errands_.read, nullptr);

@@ -52,8 +52,6 @@ proto::subscription_rules consumer_core::rules() const {
 void consumer_core::start(std::shared_ptr<channel_core> channel, operation_id operation,
                           close_callback done) {
     channel_ = std::move(channel);
-    if (options().ack_delay.count() > 0)
-        channel_->owner().expect_delayed_acks();
     tags_asked_for_ = 0;
     tags_ = {};
     position_.rewind();

@@ -125,7 +125,7 @@ void handler_driver::set_handlers(std::uint16_t count,
                                   const std::optional<batch_options>& batching) {
     handler_demand demand{count, batching};
     if (consumer_->may_overlap())
-        demand.prefetch_factor = consumer_->options().ack_delay.count() > 0 ? 2 : 1;
+        demand.prefetch_factor = consumer_->options().ack_delay > duration::zero() ? 2 : 1;
     consumer_->reserve(std::size_t{batching ? 2U : 1U} * demand.delivery_count());
     consumer_->set_run(count != 0 && !is_event_loop_);
     machine_.set_handlers(demand);

@@ -53,14 +53,18 @@ class session final : public connection_core, public std::enable_shared_from_thi
     template <proto::sendable Method>
     [[nodiscard]] TASKWIRE_INLINE std::error_code
     settle(proto::channel_id where, const Method& method,
-           [[maybe_unused]] std::chrono::milliseconds ack_delay) {
+           [[maybe_unused]] std::optional<std::chrono::milliseconds> ack_delay) {
         if constexpr (std::same_as<Method, spec::basic::ack>) {
-            if (options_.merge_acks && !method.multiple) {
-                const auto fault =
-                    ack_delay.count() > 0
-                        ? machine_.ack_delayed(where, method.delivery_tag, ack_delay, now())
-                        : machine_.ack_merged(where, method.delivery_tag);
-                after_command();
+            // A blocking read would hold up the timer.
+            const bool may_delay = (!ack_delay || ack_delay->count() > 0) && !stream_.is_lent();
+            if (options_.merge_acks && (may_delay || !method.multiple)) {
+                const auto instant = now();
+                const auto tag = method.delivery_tag;
+                const auto fault = !may_delay ? machine_.ack_merged(where, tag)
+                                   : method.multiple
+                                       ? machine_.ack_up_to_delayed(where, tag, ack_delay, instant)
+                                       : machine_.ack_delayed(where, tag, ack_delay, instant);
+                after_command(instant);
                 return fault;
             }
         }
@@ -84,8 +88,6 @@ class session final : public connection_core, public std::enable_shared_from_thi
         machine_.release_acks_due_by(never);
         flush();
     }
-    /// A consumer has an `ack_delay`, so no blocking read may hold up the timer from now on.
-    void expect_delayed_acks() { has_delayed_acks_ = true; }
     void hand_back(proto::channel_id where, std::uint64_t delivery_tag) {
         machine_.hand_back(where, delivery_tag);
         after_command();
@@ -236,9 +238,9 @@ class session final : public connection_core, public std::enable_shared_from_thi
     void write_rest();
     void on_written(std::error_code fault, std::size_t size);
     void turn();
-    TASKWIRE_INLINE void after_command() {
+    TASKWIRE_INLINE void after_command(time_point instant = now()) {
         ask_for_turn();
-        write_early(now() - moved_at_);
+        write_early(instant - moved_at_);
     }
     void ask_for_turn() {
         if (!in_turn_ && !pending_.turn)
@@ -319,7 +321,6 @@ class session final : public connection_core, public std::enable_shared_from_thi
     pending_operations pending_;
     bool in_turn_ = false;
     bool is_grouping_ = false;
-    bool has_delayed_acks_ = false;
 };
 
 } // namespace taskwire::detail

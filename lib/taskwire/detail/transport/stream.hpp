@@ -69,6 +69,7 @@ class stream {
     /// One blocking read; off the strand. Returns 0 and no fault if nothing has come in time.
     std::size_t read_lent(std::span<const asio::mutable_buffer> pieces, std::error_code& fault);
     void take_back();
+    bool is_lent() const { return loan_ != loan::none; }
 
     void close() {
         if (loan_ != loan::none)

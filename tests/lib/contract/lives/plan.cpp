@@ -469,9 +469,12 @@ plan draw_plan(std::uint64_t seed) {
         make_slow_transaction(random, life);
     else
         draw_steps(random, life);
-    if (life.merges_acks)
-        life.consumer.ack_delay =
-            std::chrono::milliseconds{random.pick<int>({{0, 2}, {1, 1}, {30, 1}})};
+    if (life.merges_acks) {
+        constexpr int by_default = -1;
+        if (const int delay_ms = random.pick<int>({{0, 1}, {by_default, 1}, {1, 1}, {30, 1}});
+            delay_ms != by_default)
+            life.consumer.ack_delay = std::chrono::milliseconds{delay_ms};
+    }
     if (is_about_batches)
         draw_batching(random, life);
     life.consumer.save_at_delivery_limit = life.saving != opt_out::consumer;

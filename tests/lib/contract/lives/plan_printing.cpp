@@ -41,8 +41,9 @@ void print_program(std::ostream& output, const plan& life) {
            << (life.merges_acks ? "" : ", no merge_acks")
            << (life.is_transactional ? ", transactional" : "");
     if (life.interface != api::channel)
-        output << ", prefetch " << life.consumer.prefetch_count << ", " << life.consumer.on_close
-               << ", ack_delay " << life.consumer.ack_delay.count() << " ms";
+        output << ", prefetch " << life.consumer.prefetch_count << ", " << life.consumer.on_close;
+    if (life.consumer.ack_delay)
+        output << ", ack_delay " << *life.consumer.ack_delay;
     if (life.is_run() || life.interface == api::loop)
         output << ", " << life.handler.on_throw << " after " << life.handler.requeue_pause.count()
                << " ms, attempts_max " << life.handler.attempts_max;
