@@ -56,6 +56,7 @@ void consume(const blocking::client& client, const workload& what, auto& line) {
         });
     for (; left > 0; --left) {
         const auto task = consumer.next();
+        what.handle_delivery();
         require(task && consumer.ack(*task) == taskwire::settle_result::sent);
     }
     line.arrive_and_wait();

@@ -4,6 +4,7 @@
 #include <memory>
 #include <span>
 #include <string>
+#include <thread>
 #include <utility>
 
 #include <asio/bind_executor.hpp>
@@ -125,8 +126,7 @@ void consume_next(const consumer& from, run& all) {
             return; // another channel's, or the connection closes
         if (fault)
             give_up(fault.message().c_str());
-        if (all.what().mode == "consume-busy")
-            measure_compute();
+        all.what().handle_delivery();
         if (all.acknowledges())
             from.ack(message, [](settle_result) {});
         all.done_one();
@@ -158,6 +158,7 @@ awaitable<void> consume_on_pool(connection link, run& all) {
     const auto source = co_await consumer::open(link, "q", options);
     std::atomic<std::size_t> handled_count = 0;
     const auto handler = asio::bind_executor(threads, [&](const delivery&) {
+        std::this_thread::sleep_for(all.what().handler_time); // there are fewer cores than threads
         if (++handled_count != all.what().count)
             return;
         all.report();

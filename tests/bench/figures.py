@@ -27,21 +27,21 @@ import rabbitmq
 Result = dict[str, float]
 Rounds = list[dict[str, Result]]  # the results of each round, by client
 
-PEER, BATCHED_PEER, WORKER = "rabbitmq-c", "batched rabbitmq-c", "worker"
+PEER, HALVES_PEER, WHOLE_PEER, WORKER = "rabbitmq-c", "rabbitmq-c, halves", "rabbitmq-c, whole", "worker"
 POOL, BATCHES, NO_ACK = "thread pool", "run_batches", "no_ack"
 APIS = {"Asio": "client", "blocking": "blocking", "loop_client": "loop"}
-PROGRAMS = {PEER: "rabbitmqc", BATCHED_PEER: "rabbitmqc", POOL: "client", BATCHES: "client", NO_ACK: "client",
-            **APIS}
-MODES = {(BATCHED_PEER, "consume"): "consume-batched", (POOL, "consume"): "consume-pool",
-         (BATCHES, "consume"): "consume-client-batches", (NO_ACK, "consume"): "consume-no-ack",
-         ("Asio", "publish"): "publish-client"}
+PEERS = [PEER, HALVES_PEER, WHOLE_PEER]
+PROGRAMS = {**dict.fromkeys(PEERS, "rabbitmqc"), POOL: "client", BATCHES: "client", NO_ACK: "client", **APIS}
+MODES = {(HALVES_PEER, "consume"): "consume-halves", (WHOLE_PEER, "consume"): "consume-whole",
+         (POOL, "consume"): "consume-pool", (BATCHES, "consume"): "consume-client-batches",
+         (NO_ACK, "consume"): "consume-no-ack", ("Asio", "publish"): "publish-client"}
 OWN_CLIENTS = [*APIS, BATCHES, POOL, WORKER, NO_ACK]
 POOL_THREADS = 4
 METRICS = {"messages_per_s": "Messages per second",
            "broker_cpu_us_per_message": "The broker's CPU time per message, in µs",
            "cpu_us_per_message": "The client's CPU time per message, in µs"}
 # The messages of a run, by target and messages in flight. On a queue they fill whole batches.
-COUNTS = {"quorum": {1: 400, 16: 4_096, 256: 15_360},
+COUNTS = {"quorum": {1: 400, 16: 4_096, 64: 10_240, 256: 15_360},
           "classic": {1: 1_500, 16: 6_144, 256: 12_288},
           "sink": {1: 4_000, 4: 12_000, 256: 60_000}}
 COUNT_MIN = 8 * handlers.STEP
@@ -86,8 +86,6 @@ class QueueTarget:
     def extra_tasks(self, mode: str, scale: float) -> Iterator[tuple[str, measuring.Task]]:
         if self.queue_type != "quorum":
             return
-        for in_flight in (16, 256) if mode == "consume" else ():
-            yield "ack_delay", dataclasses.replace(small_task("quorum", mode, in_flight, scale), ack_delay_ms=1)
         yield "TLS", dataclasses.replace(small_task("quorum", mode, 256, scale), ca_file=self.ca_file)
 
     def measure(self, build: str, client: str, task: measuring.Task) -> Result:
@@ -124,16 +122,17 @@ class QueueTarget:
 
 
 @contextlib.contextmanager
-def open_target(build: str, name: str) -> Iterator[SinkTarget | QueueTarget]:
-    if name == "sink":
-        yield SinkTarget(build)
-        return
+def open_queue_target(build: str, queue_type: str) -> Iterator[QueueTarget]:
     cores = ",".join(CORES)
     with tempfile.TemporaryDirectory() as scratch:
         certificates = os.environ["TASKWIRE_BROKER_TLS"] = f"{scratch}/certificates"
         measuring.run([str(rabbitmq.BROKER_SH.with_name("certificates.sh")), certificates])
         with rabbitmq.Broker(measuring.Bench(scratch, cores, cores)) as broker:
-            yield QueueTarget(build, broker, name)
+            yield QueueTarget(build, broker, queue_type)
+
+
+def open_target(build: str, name: str) -> contextlib.AbstractContextManager[SinkTarget | QueueTarget]:
+    return contextlib.nullcontext(SinkTarget(build)) if name == "sink" else open_queue_target(build, name)
 
 
 def baseline_of(client: str) -> str:
@@ -142,10 +141,11 @@ def baseline_of(client: str) -> str:
 
 def takes_part(client: str, target: SinkTarget | QueueTarget, task: measuring.Task) -> bool:
     consumes_queue = task.consumes and isinstance(target, QueueTarget)
-    is_plain_queue = consumes_queue and not task.ack_delay_ms and not task.ca_file
+    is_plain_queue = consumes_queue and not task.ca_file
     has_batches = task.consumes and task.window > 1 and task.body == measuring.Task.body
-    return bool({BATCHED_PEER: has_batches,
-                 BATCHES: has_batches and consumes_queue and not task.ack_delay_ms,
+    return bool({HALVES_PEER: has_batches,
+                 WHOLE_PEER: has_batches,
+                 BATCHES: has_batches and consumes_queue,
                  POOL: consumes_queue and task.window >= POOL_THREADS,
                  WORKER: is_plain_queue,
                  NO_ACK: is_plain_queue and task.window == max(COUNTS["quorum"])}.get(client, True))
@@ -153,7 +153,7 @@ def takes_part(client: str, target: SinkTarget | QueueTarget, task: measuring.Ta
 
 def run_rounds(target: SinkTarget | QueueTarget, task: measuring.Task, options: argparse.Namespace) -> Rounds:
     tasks = {client: dataclasses.replace(task, mode=MODES.get((client, task.mode), task.mode))
-             for client in (PEER, BATCHED_PEER, *options.clients) if takes_part(client, target, task)}
+             for client in (*PEERS, *options.clients) if takes_part(client, target, task)}
     runs = {client: (options.build, client, tasks[client]) for client in tasks}
     if options.baseline:
         runs |= {baseline_of(client): (options.baseline, client, tasks[client])
@@ -172,16 +172,16 @@ def ratio_cell(rounds: Rounds, metric: str, client: str, reference: str) -> str:
 
 
 def print_tables(results: dict[str, Rounds], options: argparse.Namespace) -> None:
-    clients = [BATCHED_PEER, *options.clients]
+    clients = [HALVES_PEER, WHOLE_PEER, *options.clients]
     for metric, title in METRICS.items():
         rows = [[workload, f"{statistics.median(each[PEER][metric] for each in rounds):,.0f}",
                  *(ratio_cell(rounds, metric, client, PEER) for client in clients)]
                 for workload, rounds in results.items() if metric in rounds[0][PEER]]
         print(f"{title}:\n\n{measuring.markdown(['workload', PEER, *clients], rows)}\n")
-    rows = [[workload, *(ratio_cell(rounds, metric, BATCHES, BATCHED_PEER) for metric in METRICS)]
+    rows = [[workload, *(ratio_cell(rounds, metric, BATCHES, HALVES_PEER) for metric in METRICS)]
             for workload, rounds in results.items() if BATCHES in rounds[0]]
     if rows:
-        print(f"{BATCHES} as ratios to {BATCHED_PEER}:\n\n"
+        print(f"{BATCHES} as ratios to {HALVES_PEER}:\n\n"
               f"{measuring.markdown(['workload', *METRICS.values()], rows)}\n")
     if options.baseline:
         rows = [[workload, *(ratio_cell(rounds, "messages_per_s", client, baseline_of(client))

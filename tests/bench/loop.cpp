@@ -39,6 +39,7 @@ class loop_benchmark {
                          {.prefetch_count = static_cast<std::uint16_t>(task_.window),
                           .ack_delay = task_.ack_delay},
                          [this](const taskwire::delivery& message) {
+                             task_.handle_delivery();
                              client_->ack(message);
                              ++done_count_;
                          });

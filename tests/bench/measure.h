@@ -22,9 +22,9 @@ static inline double measure_clock(void) {
     return (double)clock.tv_sec + (double)clock.tv_nsec / 1e9;
 }
 
-/* Keeps the core busy for a millisecond, as a consumer that computes does. */
-static inline void measure_compute(void) {
-    const double end = measure_clock() + 1e-3;
+/* Keeps the core busy for that time, as a consumer that computes does. */
+static inline void measure_compute(double seconds) {
+    const double end = measure_clock() + seconds;
     while (measure_clock() < end) {
     }
 }

@@ -27,8 +27,9 @@ class Task:
     body: int = 256  # bytes
     window: int = 0  # messages; 0: 256 when consuming, else 1024
     channels: int = 1
-    ack_delay_ms: int = 0
+    ack_delay_ms: int | None = None  # None: the default
     ca_file: str = ""  # for TLS
+    handler_us: int = 0
 
     @property
     def consumes(self):
@@ -36,9 +37,9 @@ class Task:
 
     def words(self, port):
         window = self.window or (256 if self.consumes else 1024)
-        extras = [str(self.ack_delay_ms), self.ca_file] if self.ack_delay_ms or self.ca_file else []
+        extras = ["" if self.ack_delay_ms is None else str(self.ack_delay_ms), self.ca_file, str(self.handler_us)]
         return [self.mode, str(port), str(self.count), str(self.body), str(window),
-                str(self.channels), *extras]
+                str(self.channels), *(extras if extras != ["", "", "0"] else [])]
 
 
 @dataclasses.dataclass(frozen=True)

@@ -120,17 +120,17 @@ static void take_one(amqp_connection_state_t on, int no_ack, int busy) {
     amqp_envelope_t envelope;
     require_reply(amqp_consume_message(on, &envelope, NULL, 0), "consuming");
     if (busy)
-        measure_compute();
+        measure_compute(1e-3);
     if (!no_ack)
         require(amqp_basic_ack(on, envelope.channel, envelope.delivery_tag, 0) == 0, "basic.ack");
     amqp_destroy_envelope(&envelope);
     amqp_maybe_release_buffers_on_channel(on, envelope.channel);
 }
 
-/* Acknowledges half of the prefetch at a time, so that the broker can refill it meanwhile. It is
- * for one channel, whose tags count the deliveries. */
-static void consume_batched(amqp_connection_state_t on, const struct workload* what) {
-    const uint64_t batch_size = (what->window + 1) / 2;
+/* Acknowledges so many deliveries with one frame. It is for one channel, whose tags count the
+ * deliveries. */
+static void consume_batched(amqp_connection_state_t on, const struct workload* what,
+                            uint64_t batch_size) {
     amqp_basic_qos(on, 1, 0, (uint16_t)what->window, 0);
     require_reply(amqp_get_rpc_reply(on), "basic.qos");
     start_consumer(on, 1, 0);
@@ -214,8 +214,10 @@ static void* run(void* given) {
         consume(on, &what, 0);
     else if (strcmp(what.mode, "consume-busy") == 0)
         consume(on, &what, 1);
-    else if (strcmp(what.mode, "consume-batched") == 0)
-        consume_batched(on, &what);
+    else if (strcmp(what.mode, "consume-halves") == 0)
+        consume_batched(on, &what, (what.window + 1) / 2);
+    else if (strcmp(what.mode, "consume-whole") == 0)
+        consume_batched(on, &what, what.window);
     else if (strcmp(what.mode, "roundtrip") == 0)
         roundtrip(on, &what);
     else

@@ -6,17 +6,21 @@
 #include <cstdint>
 #include <cstdio>
 #include <cstdlib>
+#include <optional>
 #include <string>
 #include <string_view>
+
+#include "measure.h"
 
 namespace taskwire::bench {
 
 /// What a client program of this folder is asked to do:
 ///
-///     PROGRAM MODE PORT COUNT [BODY [WINDOW [CHANNELS [ACK_DELAY_MS [CA_FILE]]]]]
+///     PROGRAM MODE PORT COUNT [BODY [WINDOW [CHANNELS [ACK_DELAY_MS [CA_FILE [HANDLER_US]]]]]]
 ///
 /// The window is the number of unconfirmed messages, or the prefetch; channels share it evenly.
-/// With a CA file the client uses TLS. MODE can have two suffixes, in this order. With "+plain",
+/// With a CA file the client uses TLS. HANDLER_US is the time that a consumer spends on a delivery.
+/// An empty word stands for the default. MODE can have two suffixes, in this order. With "+plain",
 /// messages are not mandatory, and no copy is kept. "+observer" adds an empty observer.
 struct workload {
     std::string_view mode;
@@ -25,14 +29,20 @@ struct workload {
     std::size_t body = 256; ///< bytes
     std::size_t window = 0; ///< messages
     std::uint16_t channels = 1;
-    std::chrono::milliseconds ack_delay{0};
+    std::optional<std::chrono::milliseconds> ack_delay;
     std::string ca_file;
+    std::chrono::microseconds handler_time{0};
     bool is_plain = false;
     bool has_observer = false;
 
     std::string uri() const {
         const auto address = "://127.0.0.1:" + std::to_string(port);
         return ca_file.empty() ? "amqp" + address : "amqps" + address + "?cacertfile=" + ca_file;
+    }
+
+    void handle_delivery() const {
+        if (handler_time.count() != 0)
+            measure_compute(std::chrono::duration<double>{handler_time}.count());
     }
 
     bool has_no_ack() const { return mode == "consume-no-ack"; }
@@ -49,10 +59,7 @@ struct workload {
 
     static workload from(int count, char** words) {
         if (count < 4) {
-            std::fprintf(
-                stderr,
-                "usage: %s MODE PORT COUNT [BODY [WINDOW [CHANNELS [ACK_DELAY_MS [CA_FILE]]]]]\n",
-                words[0]);
+            std::fprintf(stderr, "usage: %s MODE PORT COUNT ...; see workload.hpp\n", words[0]);
             std::exit(2);
         }
         const auto number = [&](int at, unsigned long other) {
@@ -72,8 +79,11 @@ struct workload {
         result.body = number(4, 256);
         result.window = number(5, result.mode.starts_with("consume") ? 256 : 1024);
         result.channels = static_cast<std::uint16_t>(std::max(number(6, 1), 1UL));
-        result.ack_delay = std::chrono::milliseconds{number(7, 0)};
+        if (count > 7 && *words[7] != '\0')
+            result.ack_delay = std::chrono::milliseconds{number(7, 0)};
         result.ca_file = count > 8 ? words[8] : "";
+        result.handler_time =
+            std::chrono::microseconds{number(9, result.mode == "consume-busy" ? 1000 : 0)};
         return result;
     }
 };
