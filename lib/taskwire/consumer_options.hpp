@@ -50,8 +50,8 @@ enum class on_close {
     /// If the client has declared the queue: `keep_order` with x-single-active-consumer, and else
     /// `keep_attempts`. Otherwise the consumer is cancelled only to protect its acknowledgements,
     /// in a drain, or if the deliveries may have been returned before. So closes cost a message one
-    /// attempt at most, and a standby's order holds only at the first handover. A consumer of a
-    /// quorum queue that has an x-priority does not keep the order.
+    /// attempt at most, and a standby's order holds only at the first handover. For a consumer
+    /// with an x-priority, it is always `keep_attempts`.
     automatic,
     keep_attempts, ///< cancels and returns them
     /// Neither a close nor a drain cancels the consumer, so a standby gets all messages in order.

@@ -62,12 +62,15 @@ TEST_CASE("no order is worth a message's last attempt") {
     }
 }
 
-TEST_CASE("with consumer priorities in a quorum queue, only keep_order drains without a cancel") {
-    auto queue = on_4_3(single_active());
+TEST_CASE("with consumer priorities in a quorum queue, only keep_order ends without a cancel") {
+    auto queue = on_4_3();
     queue.uses_priorities = true;
-    CHECK_FALSE(plan_ending({}, queue).keeps_order);
-    CHECK(plan_ending({}, queue).unseen == unseen_deliveries::requeue_if_cancelled);
-    CHECK(plan_ending({.on_close = on_close::keep_order}, queue).keeps_order);
+    for (const declared_queue& declared : {single_active(), declared_queue{}}) {
+        queue.declared = declared;
+        CHECK_FALSE(plan_ending({}, queue).keeps_order);
+        CHECK(plan_ending({}, queue).unseen == unseen_deliveries::cancel_and_requeue);
+        CHECK(plan_ending({.on_close = on_close::keep_order}, queue).keeps_order);
+    }
     queue.declared = single_active("classic");
     CHECK(plan_ending({}, queue).keeps_order);
 }

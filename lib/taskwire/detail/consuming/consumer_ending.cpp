@@ -3,17 +3,21 @@
 namespace taskwire::detail {
 namespace {
 
+/// A quorum queue can stall for good if its active consumer closes without a cancel while a standby
+/// with a higher priority waits. So with priorities, only an explicit option takes that risk.
+/// *Source*: RabbitMQ 4.0 to 4.3, rabbit_fifo.erl, handle_down and update_or_remove_con.
+on_close effective_choice(on_close option, const queue_facts& queue) {
+    return option == on_close::automatic && queue.uses_priorities ? on_close::keep_attempts
+                                                                  : option;
+}
+
 /// AMQP has no harmless way to ask whether a queue has a single active consumer, so only the
 /// program's option or its declaration can say that the order matters.
-///
-/// A quorum queue can stall for good if its active consumer closes without a cancel while a standby
-/// with a higher priority waits. So with priorities, only the option takes that risk.
-/// *Source*: RabbitMQ 4.0 to 4.3, rabbit_fifo.erl, handle_down and update_or_remove_con.
 bool wants_order(on_close choice, const queue_facts& queue) {
     const bool is_declared = queue.declared.has_single_active_consumer;
     switch (choice) {
     case on_close::automatic:
-        return is_declared && !(queue.declared.may_be_quorum && queue.uses_priorities);
+        return is_declared;
     case on_close::keep_attempts:
         return is_declared && !queue.declared.may_be_quorum;
     case on_close::keep_order:
@@ -46,13 +50,14 @@ consumer_ending plan_ending(const consumer_options& options, const queue_facts& 
         return ending;
     }
 
+    const on_close choice = effective_choice(options.on_close, queue);
     const bool has_single_active_consumer = queue.declared.has_single_active_consumer;
     const bool can_keep_attempts =
         ending.awaits_commit && queue.has_free_requeue && !queue.is_likely_stream;
-    ending.keeps_order = wants_order(options.on_close, queue) && !queue.has_last_attempt;
+    ending.keeps_order = wants_order(choice, queue) && !queue.has_last_attempt;
 
     if (can_keep_attempts)
-        ending.unseen = may_cancel_to_requeue(options.on_close, queue)
+        ending.unseen = may_cancel_to_requeue(choice, queue)
                             ? unseen_deliveries::cancel_and_requeue
                             : unseen_deliveries::requeue_if_cancelled;
     if (ending.keeps_order)
