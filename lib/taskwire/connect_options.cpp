@@ -2,6 +2,8 @@
 
 #include <algorithm>
 #include <optional>
+#include <ranges>
+#include <set>
 
 #include <taskwire/error.hpp>
 #include <taskwire/uri.hpp>
@@ -41,6 +43,28 @@ void check_agreement(const uri& other, const connect_options& with) {
             errc::bad_uri, "these URLs differ in user, password or vhost; all must have the same"};
 }
 
+/// The `name=value` pairs of a URI's query.
+std::set<std::string_view> parameters_of(std::string_view text) {
+    std::set<std::string_view> parameters;
+    if (const std::size_t query = text.find('?'); query != std::string_view::npos)
+        for (const auto each : std::views::split(text.substr(query + 1), '&'))
+            if (!each.empty())
+                parameters.emplace(each);
+    return parameters;
+}
+
+/// The error leaves out the value, which may be a password.
+void check_parameters(std::string_view other, std::string_view first) {
+    const auto used = parameters_of(first);
+    for (const std::string_view each : parameters_of(other))
+        if (!used.contains(each))
+            throw std::system_error{
+                errc::bad_uri,
+                "these URLs differ in the parameter '" +
+                    std::string{each.substr(0, each.find('='))} +
+                    "'; give it in the first URL, whose parameters apply to every host"};
+}
+
 void apply(const endpoint_options& from, connect_options& to) {
     auto& protocol = to.protocol;
     protocol.credentials = {from.user, from.password};
@@ -74,7 +98,8 @@ connect_options connect_options::from_uri(std::string_view uris) {
     connect_options result;
     result.endpoints.clear();
     std::string tls_request;
-    for (const std::string_view each : split_uris(uris)) {
+    const auto list = split_uris(uris);
+    for (const std::string_view each : list) {
         const auto parsed = parse_one(each);
         const auto one = apply_defaults(parsed);
         if (result.endpoints.empty())
@@ -96,6 +121,8 @@ connect_options connect_options::from_uri(std::string_view uris) {
             "the parameter '" + tls_request +
                 "' asks for TLS, but amqp:// "
                 "would send the password unencrypted; use amqps://, or remove the parameter"};
+    for (const std::string_view each : list)
+        check_parameters(each, list.front());
     return result;
 }
 

@@ -29,7 +29,8 @@ std::string to_string(const endpoint& where);
 /// The options of `connection::connect`.
 struct connect_options {
     /// From one URI, or several separated by commas: their hosts are tried in turn, all else is the
-    /// first one's. The others may repeat its user, password and virtual host, or leave them out.
+    /// first one's. The others may repeat its user, password, virtual host and parameters, or leave
+    /// them out.
     /// *Errors*: throws std::system_error with errc::bad_uri, also if they name another of these;
     /// passwords are not in its text.
     static connect_options from_uri(std::string_view uris);

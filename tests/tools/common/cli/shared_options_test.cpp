@@ -99,6 +99,16 @@ TEST_CASE("several hosts have one login and one vhost") {
               "--url: these URLs differ in user, password or vhost; all must have the same");
 }
 
+TEST_CASE("several hosts have the parameters of the first") {
+    const char* const first = "amqp://a/?heartbeat=7&channel_max=9";
+    for (const char* other : {"amqp://b", "amqp://b?", "amqp://b?channel_max=9&heartbeat=7"})
+        CHECK(resolved({"-u", first, "-u", other}).protocol.heartbeat.count() == 7);
+    for (const char* other : {first, "amqp://a"})
+        CHECK(failure_of({"-u", other, "-u", "amqp://b?heartbeat=8"}) ==
+              "--url: these URLs differ in the parameter 'heartbeat'; give it in the first URL, "
+              "whose parameters apply to every host");
+}
+
 TEST_CASE("a URL without TLS must not ask for it") {
     CHECK(failure_of({"-u", "amqp://u:p@a/v?ssl=true"}) ==
           "--url: the parameter 'ssl' asks for TLS, but amqp:// would send the password "
