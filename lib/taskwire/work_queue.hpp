@@ -98,7 +98,8 @@ class work_queue {
 
     explicit work_queue(detail::handle<core> handle) : handle_(std::move(handle)) {}
 
-    /// Any other token is assumed to read the error.
+    /// With `asio::detached` nobody sees the error, so it is reported as an unread failure. Any
+    /// other token is assumed to read the error.
     template <class Token>
     static void report_if_detached(core& source, const failure& fault, const task_result& result) {
         if (std::same_as<std::decay_t<Token>, asio::detached_t>)

@@ -105,7 +105,7 @@ void grow_body(byte_buffer& body, std::size_t capacity, block_pool* pool) {
     auto larger = pool->take(capacity);
     larger.append(body.view());
     auto outgrown = std::exchange(body, std::move(larger));
-    // Keeping all of them would double the peak memory of a huge body.
+    // Returning every outgrown block to the pool would double the peak memory of a huge body.
     constexpr std::size_t outgrown_size_max = std::size_t{12} << 20U;
     if (outgrown.capacity() <= outgrown_size_max)
         pool->give_back(std::move(outgrown));

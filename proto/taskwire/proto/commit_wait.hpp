@@ -13,10 +13,11 @@ namespace taskwire::proto {
 
 /// Delays a channel.close until a quorum queue has committed the channel's settlements.
 ///
-/// It is for a channel that cannot cancel a consumer, and whose other barriers would take a message
-/// (see `pending_settlements`). The queue counts a cancelled consumer, and each get, as a consumer
-/// until all its deliveries are settled and committed. So the wait checks the queue with passive
-/// declarations, until the count is zero. Beside another consumer it lasts until its deadline.
+/// It is used when a channel cannot cancel a consumer, and the other barriers (see
+/// `pending_settlements`) would take a message from the queue. The queue counts a cancelled
+/// consumer, and each basic.get, as a consumer until all its deliveries are settled and committed.
+/// So the wait polls the queue with passive declarations until the consumer count is zero. If the
+/// queue has another consumer, the wait lasts until its deadline.
 /// *Source*: RabbitMQ, rabbit_fifo.erl, query_stat.
 class commit_wait {
   public:
@@ -30,9 +31,11 @@ class commit_wait {
     commit_wait(std::string queue, time_point now, time_point deadline)
         : queue_(std::move(queue)), check_at_(queue_.empty() ? never : now), end_at_(deadline) {}
 
-    /// The next answer is to a declaration of the program's, perhaps of another queue.
+    /// Ignores the next declare-ok, which answers a declaration by the program, perhaps of another
+    /// queue.
     void skip_answer() { check_at_ = never; }
-    /// The wait is for the consume-ok of a consumer whose deliveries must then go back.
+    /// Marks this as a wait for a consume-ok, after which that consumer's deliveries must be
+    /// requeued.
     void requeue_after_consume_ok() { requeues_after_consume_ok_ = true; }
     bool requeues_after_consume_ok() const { return requeues_after_consume_ok_; }
     void limit(time_point deadline) { end_at_ = std::min(end_at_, deadline); }

@@ -37,8 +37,9 @@ class pending_settlements {
     void on_got() { ++got_count_; }
     /// A message is published that may be routed to the queue.
     void on_publish() { ++publish_count_; }
-    /// A consumer with so many unsettled deliveries is cancelled. The queue may have used the rest
-    /// of its credit already, and the broker then requeues those deliveries.
+    /// Records the cancellation of a consumer with `unsettled_count` unsettled deliveries. The
+    /// queue may already have sent deliveries for the rest of its credit, which the broker then
+    /// requeues.
     void on_crossing_cancel(std::uint64_t unsettled_count) {
         crossing_count_ =
             consumer_credit() - (prefetch_ == 0 ? 0 : std::min(unsettled_count, consumer_credit()));
@@ -47,9 +48,10 @@ class pending_settlements {
         count_ += 1 + std::exchange(crossing_count_, 0);
         publishes_ahead_ = overtaken_count_ + publish_count_;
     }
-    /// The broker now forwards what it has held back: the settlements of a consumer as one, but
-    /// those of gets one by one, so that they can hold later ones back. Publishes have a lower
-    /// priority than the barrier, so they count until the next one.
+    /// At a barrier, the broker forwards the settlements that it has held back. Those of a consumer
+    /// become one command, but each settlement of a basic.get is a command of its own, so these can
+    /// cause later settlements to be held back. Publishes have a lower priority than the barrier,
+    /// so they count as uncommitted until the next barrier.
     void on_barrier() {
         if (has_several_queues_)
             return;
@@ -78,7 +80,8 @@ class pending_settlements {
     std::uint64_t crossing_count_ = 0;  ///< the next settlement adds these to `count_`
     std::uint64_t publish_count_ = 0;   ///< since the last barrier
     std::uint64_t overtaken_count_ = 0; ///< publishes between the last two barriers
-    std::uint64_t publishes_ahead_ = 0; ///< of the last settlement
+    /// The publishes that may be uncommitted ahead of the last settlement.
+    std::uint64_t publishes_ahead_ = 0;
     std::uint16_t prefetch_ = 0;
     bool has_several_queues_ = false;
     std::string queue_;

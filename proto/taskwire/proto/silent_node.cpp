@@ -36,9 +36,9 @@ void silent_node_detector::on_channel_closed(channel_id channel) {
     std::erase_if(messages_, [channel](const entry& each) { return each.channel == channel; });
 }
 
-/// A check that comes late counts for two intervals at most: the process was stalled, and the
-/// confirms may be waiting in its socket. A frozen node suspends the wait and does not restart it,
-/// because a heartbeat of a node that is cut off can be late, too.
+/// A late check counts for two intervals at most: the process was stalled, and the confirms may be
+/// waiting in its socket. While the node looks frozen, the measured silence is paused but not
+/// reset, because a node that is cut off from its cluster can also send a heartbeat late.
 bool silent_node_detector::on_check(const connection_sample& connection, time_point now) {
     if (!is_waiting())
         return false;

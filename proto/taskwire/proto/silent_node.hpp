@@ -13,9 +13,9 @@ namespace taskwire::proto {
 /// Decides when a client leaves a node that confirms nothing. A node that is cut off from the
 /// majority of its cluster still sends heartbeats, so only the missing confirms reveal it.
 ///
-/// A node is silent when a fully written message has waited for its whole patience, and no message
-/// on the connection was answered in that time. A message no longer counts once a later one is
-/// answered, because then only its queue is slow.
+/// A node is silent when a fully written message has waited for its time limit (`patience`), and no
+/// message on the connection was answered in that time. A message no longer counts once a later one
+/// is answered, because then only its queue is slow.
 ///
 /// Time does not count while the node sends no heartbeats either. Such a node is frozen, perhaps
 /// with its whole site, and the heartbeat timeout decides how long the client waits for it.

@@ -55,7 +55,8 @@ void topology::set_expiry(node& queue, time_point expires_at) {
 }
 
 /// Forgets the queues that have expired by `time`, oldest first, until `kept_count` queues with an
-/// expiry are left. One that has a consumer only leaves the list, until `consumer_closed`.
+/// expiry are left. A queue that has a consumer is not forgotten: it is only removed from
+/// `expiries_`, until `consumer_closed` adds it again.
 void topology::forget_expired(time_point time, std::size_t kept_count) {
     while (expiries_.size() > kept_count && expiries_.begin()->first <= time) {
         const place oldest = expiries_.extract(expiries_.begin()).value().second;

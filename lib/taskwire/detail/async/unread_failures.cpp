@@ -14,8 +14,8 @@ namespace taskwire::detail {
 
 /// What the notices of a client share.
 ///
-/// *Thread safety*: may be used from any thread. Its lock is taken under a blocking client's, so
-/// the log function must not wait for that one.
+/// *Thread safety*: may be used from any thread. The ledger's lock is taken while a blocking
+/// client's lock is held, so the log function must not wait for the client's lock.
 class failure_ledger {
   public:
     using log_function = std::function<void(const std::string& line)>;
@@ -46,7 +46,8 @@ class failure_ledger {
             discard(*each);
     }
 
-    /// For an end without a `close`: the lines so far have named only one failure of each cause.
+    /// Prints the number of unread failures when a client ends without a `close`. The lines logged
+    /// so far have named only one failure for each error code.
     void print_total() {
         if (origin_.is_inherited())
             return;
@@ -58,7 +59,7 @@ class failure_ledger {
             print_to_stderr(std::to_string(count) + " messages have failed unnoticed");
     }
 
-    /// Of all sources if `source` is null.
+    /// Takes the unread failures of `source`, or of all sources if it is null.
     failure take(const failure_source* source) {
         const auto matches = [source](const failure_source& other) {
             return source == nullptr ||
@@ -169,7 +170,8 @@ void failure_notice::mark_held() {
     is_held_ = true;
 }
 
-/// The log function refers to the client's executor or thread.
+/// Resets the ledger's log function, which refers to the client's executor or thread: the ledger
+/// may outlive the client.
 unread_failures::~unread_failures() {
     if (!ledger_)
         return;

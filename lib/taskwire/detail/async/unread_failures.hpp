@@ -57,7 +57,8 @@ class unread_failures {
     /// message that a flush has given up, because the flush reports that.
     std::unique_ptr<failure_notice> watch(completion_queue& queue, failure_source source,
                                           std::error_code code, std::string text);
-    /// The failure with which a close reports them; none if there are none. Each is reported once.
+    /// Summarises the unread failures in one failure, for a close to report. The result is empty if
+    /// there are none. Each failure is reported only once.
     failure take(const failure_source& source);
     failure take_all();
     /// Treats the held failures as destroyed, because `std::exit` will not destroy them.

@@ -37,7 +37,7 @@ class client_thread {
     }
 
     /// Runs a command, and waits until it has led to `resume_caller`. Returns the time that this
-    /// has taken. It does not wait on the thread itself, or for one that has been joined.
+    /// has taken. It does not wait if it is called on the client's thread, or after `join`.
     duration post_and_wait(callback<> command);
     void resume_caller();
 

@@ -15,8 +15,9 @@ namespace taskwire::detail {
 /// The part of a `loop_client` that lives on the client's thread: the order of calls, and closing.
 ///
 /// A request, and the start or cancellation of a consumer, is a *step*. Steps run one at a time, so
-/// a program can declare, bind and consume without waiting for each reply. A cancellation
-/// leaves its place if the steps before it wait for a connection, an alarm or confirms.
+/// a program can declare, bind and consume without waiting for each reply. A cancellation runs
+/// ahead of earlier steps if they are waiting for a connection, for the end of a resource alarm, or
+/// for confirms.
 /// *Thread safety*: after construction only on the strand, where it also calls back.
 class loop_core {
   public:
@@ -45,8 +46,8 @@ class loop_core {
     void cancel(std::uint64_t number, std::chrono::milliseconds drain_timeout);
     /// Flushes the messages, waits for the other operations under way, and closes the connection.
     void close(std::chrono::milliseconds drain_timeout);
-    /// Closes without the help of the loop, and then stops the thread. It resumes the thread's
-    /// caller after the flush.
+    /// Closes without relying on the program's event loop, and then stops the client's thread. The
+    /// caller that waits in `client_thread::post_and_wait` is resumed after the flush.
     void shut_down(std::chrono::milliseconds drain_timeout);
 
   private:

@@ -86,7 +86,8 @@ void loop_core::cancel(std::uint64_t number, std::chrono::milliseconds drain_tim
         cancel_out_of_turn(number);
 }
 
-/// During an alarm the broker reads no basic.cancel. One can begin at any time, so this repeats.
+/// During a resource alarm the broker does not read a basic.cancel. An alarm can start at any time,
+/// so this check repeats until the cancellation is done.
 void loop_core::watch_cancellation(std::uint64_t number, std::chrono::milliseconds timeout) {
     auto& timer = cancellations_.at(number);
     timer.expires_at(deadline_after(std::max(timeout, alarm_check_interval)));
@@ -106,7 +107,8 @@ void loop_core::cancel_all_out_of_turn() {
         cancel_out_of_turn((next++)->first);
 }
 
-/// Without a connection, or if it is not open yet, the consumer ends at once.
+/// Cancels a consumer without waiting for earlier steps. The consumer ends at once if there is no
+/// connection, or if the consumer has not been opened yet.
 void loop_core::cancel_out_of_turn(std::uint64_t number) {
     if (auto* core = consumers_.find(number))
         return core->stop(0, [](const failure&) {});

@@ -12,7 +12,8 @@ void confirm_watch::on_connected(const std::shared_ptr<session>& connection, std
     detector_.on_connected(host);
 }
 
-/// Half of the timeout is left for the next host.
+/// The node gets half of `confirm_timeout` to confirm, which leaves the other half for the next
+/// host.
 void confirm_watch::on_published(const session& connection, proto::channel_id channel,
                                  std::uint64_t sequence,
                                  std::chrono::milliseconds confirm_timeout) {

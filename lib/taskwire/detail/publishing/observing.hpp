@@ -24,7 +24,8 @@ TASKWIRE_INLINE publish_observation begin_publish(const records& client,
     return {};
 }
 
-/// The observer gets a copy of a watched failure, which so stays unread until the program reads it.
+/// If the outcome has a `failure_notice`, the observer gets a copy without the notice. The failure
+/// then counts as unread until the program itself reads it.
 inline void end_publish(publish_observation& observation, const publish_outcome& outcome) {
     if (notice_of(outcome) != nullptr) [[unlikely]]
         end_with_copy(observation, outcome);
@@ -40,7 +41,8 @@ void end_publish(publish_observation& observation, const failure& fault, bool wa
 template <class Callback>
 struct observed_callback {
     Callback callback;
-    publish_observation observation; ///< comes last, which saves a move its check of the source
+    /// Declared last, so that the compiler can omit the destructor's check in a moved-from object.
+    publish_observation observation;
 
     void operator()(publish_outcome&& outcome) {
         end_publish(observation, outcome);

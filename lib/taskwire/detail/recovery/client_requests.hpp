@@ -50,8 +50,9 @@ class client_requests {
     void abandon();
 
   private:
-    /// A channel on which basic.get is under way, or has brought messages that are not settled. It
-    /// is for one queue: the refusal of another request would send these messages back.
+    /// A channel with a basic.get in flight, or with fetched messages that are not settled yet. It
+    /// serves only one queue, because a refused request for another queue would close the channel
+    /// and requeue these messages.
     struct getter {
         std::string queue;
         std::shared_ptr<channel_core> channel;

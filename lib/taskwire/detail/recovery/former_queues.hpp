@@ -14,9 +14,11 @@ namespace taskwire::detail {
 
 /// The server-named queues of lost connections, which the broker is about to delete. It has no I/O.
 ///
-/// An auto-delete exchange goes with its last queue, and a bind at that moment corrupts it. So a
-/// replay that cannot guard the exchange waits until these queues are gone. The wait is short: a
-/// broker that has not noticed the loss keeps them until its heartbeat timeout.
+/// The broker deletes an auto-delete exchange with its last bound queue, and a bind at that moment
+/// corrupts the exchange. So a replay that cannot guard the exchange (see
+/// `topology::set_exchange_guards`) waits until these queues are gone. The wait has a short limit,
+/// because a broker that has not noticed the lost connection keeps them until its heartbeat
+/// timeout.
 class former_queues {
   public:
     /// Keeps the names of replays that were interrupted.

@@ -5,14 +5,15 @@
 
 namespace taskwire::detail {
 
-/// The consumer joins a pass, and tries once more there. Only that refusal makes the pass declare
-/// the queue: the first one may be older than a declaration for another consumer, and a
-/// server-named queue would then be created twice.
+/// The consumer joins a pass and tries to subscribe once more. The pass declares the queue only if
+/// that attempt is refused too. The queue may have been declared for another consumer since the
+/// first refusal, and a server-named queue would then be created twice.
 void restoration::on_queue_missing(member_id id, time_point now) {
     auto* entry = consumers_.find(id);
     if (entry == nullptr || !is_connected())
         return;
-    is_precaution_ = is_rebinding_ = false; // an alarm would make it abandon a rebinding pass
+    // The pass must not count as a rebinding pass, because a resource alarm abandons those.
+    is_precaution_ = is_rebinding_ = false;
     if (phase_ == phase::members) {
         consumers_.set(*entry, state::due);
         return start_due_consumers();
@@ -40,7 +41,8 @@ void restoration::begin_healing(time_point now) {
     advance(proto::recovery_event::repair{}, now);
 }
 
-/// For a step that declares a queue. Either a consumer or a binding may have found it missing.
+/// Called for a step that declares a queue. Reports the deletion if the step re-creates the queue
+/// of a healing consumer, whether a consumer or a binding found the queue missing.
 void restoration::report_if_healing() {
     const std::string_view queue = topology_.redeclared_queue();
     if (queue.empty())
@@ -74,7 +76,8 @@ restoration::take_unchecked_queue(const proto::encoded_method& next_step) {
     return unchecked_queues_.erase(name) != 0 ? std::optional{std::move(name)} : std::nullopt;
 }
 
-/// The declaration follows in any case, and reports any other refusal.
+/// Handles the passive check of a healing consumer's queue, which only detects a deletion. The real
+/// declaration follows in any case, and reports any other refusal.
 void restoration::on_healed_queue_answer(const step& check, const failure& fault, time_point now) {
     if (!is_connected() || leaves_connection(fault, responder::queue))
         return;

@@ -94,7 +94,8 @@ void restoration::on_ended(member_id id, time_point now) {
     const state last = entry->state;
     const bool awaits_answer = last == state::starting || last == state::watched ||
                                last == state::overdue || last == state::joining;
-    if (!awaits_answer && last != state::put_off) // `completed` follows what was put off
+    // A consumer that was put off stays until the next pass, which ends with the `completed` event.
+    if (!awaits_answer && last != state::put_off)
         consumers_.erase(*entry);
 }
 
@@ -202,7 +203,8 @@ void restoration::on_consumer_channel(member_id id, proto::channel_id channel, c
     push(start);
 }
 
-/// The pass goes on if the broker still opens a channel, or has opened all that there are.
+/// The probe is a channel.open that tests whether the broker still responds. If it succeeds, or
+/// fails only because no channel number is free, the pass continues without the silent consumers.
 void restoration::on_probe(std::uint64_t number, proto::channel_id channel, const failure& fault,
                            time_point now) {
     release(channel);
@@ -327,15 +329,15 @@ void restoration::conclude(consumer& entry, const failure& fault, bool is_report
     push(restoration_action::confirm_consumer{entry.id});
 }
 
-/// A silent queue gets twice the time of one that refuses: its node has crashed, and the machine
-/// may have to reboot.
+/// A silent queue is retried for twice as long as one that refuses (`retry_refused_for`): its node
+/// has crashed, and the machine may have to reboot.
 bool restoration::may_wait_for_silent_queue(time_point now) const {
     return !pass_.is_last ||
            std::chrono::floor<std::chrono::milliseconds>(now - lost_at_) / 2 < retry_refused_for_;
 }
 
-/// A channel whose request has timed out keeps its number until the broker answers. Its consumer
-/// waits for that, or it would use up the channels of others.
+/// A channel whose request has timed out keeps its number until the broker answers. Its consumer is
+/// not retried until then, or the retries would use up the channels that other members need.
 bool restoration::is_channel_blocked(const consumer& entry, time_point now) const {
     return may_wait_for_silent_queue(now) && has_timed_out(entry, *connection_);
 }

@@ -42,7 +42,8 @@ bool blames_declaration(const close_reason& reason, const std::string& queue) {
 } // namespace
 
 /// Sends one request at a time. A refusal closes the channel, so the next step gets another.
-/// During an alarm the broker answers nothing, and a missing exchange must not cost the connection.
+/// A rebinding pass is abandoned during a resource alarm: the broker answers nothing then, and
+/// retrying a binding to a missing exchange is not worth losing the connection to a timeout.
 void restoration::send_step(proto::channel_id channel, time_point now) {
     if (is_rebinding_ && connection_->blocked())
         topology_.abandon_rebind();
@@ -91,7 +92,8 @@ void restoration::on_step_channel(proto::channel_id channel, const failure& faul
 
 void restoration::on_step_answer(proto::channel_id channel, failure fault,
                                  std::string_view reply_arguments, time_point now) {
-    if (channel != step_.channel) // it was silent, and has been repeated
+    // A late answer to a silent step is ignored: the step was repeated on another channel.
+    if (channel != step_.channel)
         return release(channel);
     const step answered = std::exchange(step_, {});
     if (answered.check == queue_check::former)

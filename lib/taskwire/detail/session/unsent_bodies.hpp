@@ -16,7 +16,8 @@ class unsent_bodies {
   public:
     /// Call it before the body is queued, because it can throw.
     void add(std::shared_ptr<const void> owner) { bodies_.push_back({std::move(owner)}); }
-    /// The last body is queued, and the output now has so many bytes.
+    /// Call it after the body of the last `add` is queued. `queued_size` is the number of unsent
+    /// bytes in the output, including that body.
     void on_queued(std::size_t queued_size) { bodies_.back().end = sent_size_ + queued_size; }
     void on_refused() { bodies_.pop_back(); }
     void on_sent(std::size_t size) {

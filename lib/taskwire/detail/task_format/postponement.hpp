@@ -20,7 +20,8 @@ struct postponement {
     std::optional<std::int64_t> not_before_ms = {}; // since 1970; empty: at once
     /// The time of the retry queue to publish to; empty: the work queue itself.
     std::optional<std::chrono::milliseconds> retry_queue = {};
-    std::optional<std::chrono::milliseconds> due_in = {}; // of --delay: see delay_note
+    // The part of a relative delay (--delay) that remains after `retry_queue`; see `delay_note`.
+    std::optional<std::chrono::milliseconds> due_in = {};
 
     friend bool operator==(const postponement&, const postponement&) = default;
 };

@@ -124,7 +124,9 @@ planned_queue plan_schedule_queue(const std::string& queue, const broker_facts& 
     table arguments;
     arguments.append("x-queue-type", "quorum");
     arguments.append("x-single-active-consumer", true);
-    append_target(arguments, schedule_queue_of(queue)); // x-death shows the broker's clock
+    // The queue dead-letters to itself, so that a scheduler can read the broker's clock from the
+    // x-death header of a message that it has rejected.
+    append_target(arguments, schedule_queue_of(queue));
     table before_upgrade = arguments;
     if (facts.can_disable_delivery_limit)
         arguments.append("x-delivery-limit", -1);

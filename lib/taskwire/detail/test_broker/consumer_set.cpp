@@ -53,7 +53,9 @@ subscriber* consumer_set::take_turn() {
     if (is_single_active_)
         return active_ != nullptr && !is_handing_over_ && active_->has_room() ? active_ : nullptr;
     for (const auto& member : std::vector(members_)) {
-        // A classic queue notices a full consumer in its turn, and a quorum queue as it fills it.
+        // A classic queue notices that a consumer has reached its prefetch limit when that consumer
+        // is next in the round robin. A quorum queue notices with the delivery that reaches the
+        // limit.
         if (!member->has_room()) {
             member->has_lost_turn = true;
             continue;

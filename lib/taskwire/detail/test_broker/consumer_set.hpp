@@ -25,7 +25,8 @@ struct subscriber {
     std::int64_t priority = 0;
     std::size_t prefetch = SIZE_MAX;
     std::size_t unacknowledged = 0;
-    bool has_lost_turn = false; ///< it was full, and becomes the last in turn when it has room
+    /// It has reached its prefetch limit, and moves to the end of the round robin when it has room.
+    bool has_lost_turn = false;
 };
 
 /// The consumers of a queue, and the choice of the one that gets the next message.
@@ -45,7 +46,8 @@ class consumer_set {
 
     /// Applies the settlements, additions and removals since the last call.
     void update();
-    /// The consumer for the next message, which then ends its turn; null if none can take it.
+    /// Picks the consumer for the next message, and moves it to the end of the round robin. Returns
+    /// null if no consumer can take the message.
     subscriber* take_turn();
 
     bool empty() const { return members_.empty(); }

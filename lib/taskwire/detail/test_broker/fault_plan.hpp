@@ -13,7 +13,8 @@ enum class fault_kind { lost_connection, restart, nack, crash };
 /// The faults that a test has requested.
 class fault_plan {
   public:
-    /// Counts a point such as "before sending" "basic.ack". True if it is the chosen one.
+    /// Counts a fault-injection point, such as "before sending" "basic.ack". Returns true if it is
+    /// `chosen_point`, where this run fails.
     bool fails_at(fault_kind fault, std::string_view moment, std::string_view subject);
     /// Counts a message that is published with confirms. True if the broker must nack it.
     bool nacks_publish();

@@ -29,8 +29,9 @@ class shared_server {
         changed_.notify_all();
     }
 
-    /// Checks a condition after each change, without the lock. False after the timeout. It also
-    /// checks each millisecond, for a condition that runs an event loop.
+    /// Checks a condition after each change, without holding the lock. Returns false after the
+    /// timeout. It also checks every millisecond, because the condition may itself run an event
+    /// loop.
     bool wait_until(const std::function<bool()>& condition, milliseconds timeout) {
         const auto deadline = std::chrono::steady_clock::now() + timeout;
         for (;;) {

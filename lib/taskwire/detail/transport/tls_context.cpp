@@ -164,8 +164,10 @@ diagnosis use_client_certificate(SSL_CTX* context, const tls_options& options) {
     return {};
 }
 
-/// OpenSSL keeps one certificate and one key for each algorithm, and drops a key when it gets a
-/// certificate that does not match. Either mistake leaves half of a pair.
+/// Calls `configure_context`, and checks that it leaves no certificate without a key, or the
+/// reverse. OpenSSL keeps one pair for each algorithm, and drops a key when it gets a certificate
+/// that does not match. So a key of another algorithm, or a mismatched certificate, leaves half of
+/// a pair.
 diagnosis call_program(SSL_CTX* context, const tls_options& options) {
     ERR_clear_error();
     try {

@@ -7,12 +7,13 @@
 
 namespace taskwire::detail {
 
-/// The context of one connection. Asio would delete the application data and the password data of
-/// an `SSL_CTX` as objects of its own, but here they can only be the program's.
+/// The TLS context of one connection. Asio's destructor deletes the application data and the
+/// password callback's data of an `SSL_CTX` as if they were Asio's own objects. Here only the
+/// program can have set them, so this destructor clears both pointers first.
 class tls_context : public asio::ssl::context {
   public:
     tls_context() : asio::ssl::context(tls_client) {}
-    tls_context(tls_context&&) = default;
+    tls_context(tls_context&&) noexcept = default;
     ~tls_context();
 };
 
