@@ -58,10 +58,11 @@ class inspection {
     std::optional<management::api> api_;
     std::unique_ptr<admin::move_target> target_; // QUEUE, once its name is corrected
     std::unique_ptr<admin::transfer> retries_;
-    std::vector<browse::read_task> candidates_; // a name fits a part of their ids
+    /// Tasks whose ids match an abbreviated id from the command line.
+    std::vector<browse::read_task> candidates_;
     std::uint64_t now_s_;
     std::uint64_t treated_count_ = 0;
-    bool has_looked_ = false; // into the queue
+    bool has_looked_ = false; // the run has checked the failed queue
     bool has_lost_acks_ = false;
     inspection_result result_;
 };

@@ -24,9 +24,10 @@ struct failed_options {
     std::vector<std::string> ids; // whole or abbreviated; none: all tasks
     task_selection tasks;
     selection which;
-    retry_delays retries;         // the workers'; they name the retry queues
+    /// The workers' retry delays, from which the names of the retry queues are derived.
+    retry_delays retries;
     std::size_t count_max = 1000; // of tasks to list, retry or delete; 0: no limit
-    bool shows_summary = false;   // of the errors; no action was named
+    bool shows_summary = false;   // no action was given, so summarize the errors
     bool json = false;
     bool body_only = false;    // `show`
     bool is_confirmed = false; // --yes

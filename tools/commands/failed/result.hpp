@@ -47,7 +47,7 @@ struct inspection_result {
     bool has_found_none() const;
 };
 
-/// Where else tasks are that the user may have expected: one message for each place.
+/// Returns a hint for each other place that holds tasks which the user may have expected here.
 std::vector<std::string> render_hints(const inspection_result& result,
                                       const failed_options& options);
 

@@ -16,7 +16,7 @@ inline constexpr std::chrono::minutes clock_skew_max{1};
 /// which only some schedulers have the name.
 ///
 /// Other facts, such as the removal of the entry, are stored as notes: empty ranges under the
-/// entry's key plus a suffix. Stored histories have that form.
+/// entry's key plus a suffix. The histories that are stored in the broker use this format.
 /// *Lifetimes*: the arguments are borrowed.
 class entry_history {
   public:

@@ -39,7 +39,7 @@ class connections : public connection_pool {
     const scheduling::scheduler& tasks_;
     control_channel control_{*this};
     bool may_overflow_;
-    bool may_publish_ = false; // the broker has shown that
+    bool may_publish_ = false; // a probe has shown that the user may publish
 };
 
 } // namespace taskwire::tools::worker

@@ -34,7 +34,7 @@ scheduling::task_facts facts_of(const delivery& task, const std::string& id,
     if (must_be_known)
         result.identity = identify(task);
     if (const std::string_view lease = lease_of(task); is_lease_of(queue, lease))
-        result.lease = lease; // anybody may write such a header
+        result.lease = lease; // checked above, because any publisher can set this header
     return result;
 }
 

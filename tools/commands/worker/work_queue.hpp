@@ -43,7 +43,7 @@ struct work_queue {
             unanswered.erase(unanswered.begin());
     }
 
-    std::size_t number; // as the scheduler calls it
+    std::size_t number; // the queue's index in the scheduler
     std::string name;
     std::string failed;
     advice_context context;
@@ -52,7 +52,8 @@ struct work_queue {
     result_publisher results;
     lease_client leases;
     table consumer_arguments;
-    bool keeps_timeout = false;    // it is not safe to ask the broker for a longer one
+    /// True if the worker omits x-consumer-timeout, because a refusal could close the connection.
+    bool keeps_timeout = false;
     bool has_failed_queue = false; // false also if the worker does not know
     std::uint64_t delivery_count = 0;
     std::map<std::string, std::uint64_t> unanswered = {}; // see worker_report

@@ -110,7 +110,7 @@ class worker {
     wake_up changed_;
     alarm_clock alarm_; // of the lifecycle
     asio::cancellation_signal abort_start_;
-    bool is_lost_ = false; // the connection, for good
+    bool is_lost_ = false; // the connection is lost for good
 };
 
 } // namespace taskwire::tools::worker

@@ -29,15 +29,16 @@ struct command_line {
 
 /// Parses `arguments` (without the program's name), then takes missing options from
 /// TASKWIRE_<OPTION> in the environment, then from the file of --config (`name = value` lines;
-/// those under `[producer]` are only for the tool of that section). What may have been meant
-/// otherwise is added to `warnings`.
+/// those under `[producer]` are only for the tool of that section). Lines of the file that are
+/// probably mistakes are reported in `warnings`.
 /// *Errors*: throws usage_error.
 command_line parse_command_line(const command_table& table,
                                 const std::vector<std::string>& arguments,
                                 std::vector<std::string>& warnings);
 
-/// Warns of those `options` that were typed, because they have no effect `when`: "with ls".
-/// A setting may be meant for another command, so it gets no warning.
+/// Adds the warning "OPTION has no effect WHEN" for each of `options` that is on the command line;
+/// `when` is a phrase such as "with ls". An option from the environment or the configuration file
+/// gets no warning, because it may be meant for another command.
 void warn_if_typed(const command_line& line, const std::vector<std::string>& options,
                    std::string_view when, std::vector<std::string>& warnings);
 

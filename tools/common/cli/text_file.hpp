@@ -5,8 +5,8 @@
 
 namespace taskwire::tools {
 
-/// The content of a small text file, however an editor has saved it: its lines end by \n, and the
-/// mark that some put before UTF-8 is gone. `option` names the file in messages.
+/// Returns the content of a small text file, with line endings converted to \n and without a UTF-8
+/// byte order mark. `option` names the file in messages.
 /// *Errors*: throws usage_error, also if it has UTF-16's byte order mark or a NUL byte.
 std::string read_text_file(const char* option, const std::string& path,
                            std::size_t size_max = std::size_t{1} << 20U);

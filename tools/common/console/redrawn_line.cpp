@@ -30,7 +30,8 @@ void redrawn_line::follow_cursor(std::string_view bytes) {
     is_mid_line_ = !bytes.ends_with('\n');
 }
 
-/// While messages are unread there is no update: its numbers would be old when they are read.
+/// The line is not updated while earlier output is still unread, because its numbers would be stale
+/// by the time they are displayed.
 bool redrawn_line::due(clock::time_point now) const {
     return enabled_ && !is_displaced_ && to_.pending() == 0 &&
            (!ever_drawn_ || now - drawn_at_ >= interval) && !is_in_background(descriptor_);
@@ -46,7 +47,9 @@ void redrawn_line::update(std::string_view line, clock::time_point now) {
 }
 
 void redrawn_line::print(std::string_view text) {
-    if (to_.pending() > 0) // text may be dropped, and the notice must not follow the drawn line
+    // `text` may be dropped, and the notice about dropped lines must not be appended to the drawn
+    // line.
+    if (to_.pending() > 0)
         erase();
     if (!is_shown()) {
         write(text);

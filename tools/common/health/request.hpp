@@ -7,12 +7,12 @@
 
 namespace taskwire::tools::health {
 
-/// Of the request line and the header fields together.
+/// The size limit for the request line and the header fields together.
 inline constexpr std::size_t head_size_max = 8192;
 
 /// What an HTTP/1 client asks for. *Lifetimes*: the method and the path are views of its bytes.
 struct request {
-    int refusal = 0;              // the status that answers it; 0: none
+    int refusal = 0;              // the HTTP error status to send; 0 if it is valid
     std::string_view method = {}; // GET, HEAD or OPTIONS
     std::string_view path = {};   // without the query
 

@@ -58,7 +58,8 @@ inline std::string check_nul(std::string_view source) {
     return std::string(nul_problem).append("; ").append(nul_remedy);
 }
 
-/// A NUL byte at the start of the input refuses all of it, because its records are cut wrongly.
+/// The fault for a NUL byte near the start of the input. The whole input is refused, because it
+/// would be split into records at the wrong places.
 inline input_fault describe_nul() {
     return {std::string(nul_problem), std::string(nul_remedy)};
 }

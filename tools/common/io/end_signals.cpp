@@ -40,8 +40,8 @@ void filter_end_signal(int number) {
     errno = saved_errno;
 }
 
-/// Puts the filter before each signal's present action. A busy event loop could not tell how far
-/// apart two signals were.
+/// Installs the duplicate filter in front of each signal's current handler. The filter runs in the
+/// signal handler, because a busy event loop could not measure the time between two signals.
 void install_end_signal_filter() {
     for (const int number : end_signal_numbers) {
         struct sigaction action{};
@@ -77,7 +77,8 @@ void end_signals::start(std::function<void(int)> tell) {
     await(std::move(tell));
 }
 
-/// Asio restores the default action, which a duplicate must not meet before the filter is back.
+/// Asio restores the default actions here. Signals are blocked until the filter is installed again,
+/// because a duplicate signal would otherwise kill the process.
 void end_signals::release() {
     sigset_t all;
     sigset_t before;

@@ -14,8 +14,8 @@ struct crash_marks {
     /// The crashes that the queue has counted since that copy. Empty if the queue does not count
     /// deliveries.
     std::optional<std::uint64_t> counted = 0;
-    /// True for a dead letter that has brought a delivery count at which any return could drop it.
-    /// Only a copy clears that count.
+    /// True for a dead letter whose delivery count, inherited from its source queue, is so high
+    /// that any requeue could drop it. Only republishing it as a copy resets that count.
     bool needs_copy = false;
 };
 

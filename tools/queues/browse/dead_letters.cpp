@@ -78,7 +78,8 @@ bool is_foreign_dead_letter(const delivery& message) {
            !message.headers().find(sequence_header);
 }
 
-/// A worker would apply the time in an old x-death to the new delay note of a delayed task.
+/// A delayed task does not keep its x-death, because a worker would apply the time in that old
+/// header to the task's new delay note.
 void keep_deaths(table& headers, const delivery& message, const broker_facts& facts) {
     const std::vector<death_record> deaths = deaths_of(message);
     if (!facts.ignores_published_deaths || deaths.empty() || is_timer_queue(deaths.front().queue) ||

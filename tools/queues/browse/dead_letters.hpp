@@ -30,8 +30,9 @@ void save_origin(table& headers, const delivery& message);
 /// True for a dead letter that taskwire has neither published nor copied.
 bool is_foreign_dead_letter(const delivery& message);
 
-/// Gives a copy that stays in its queue the broker's history of the dead letter, if the broker
-/// treats that as ordinary headers. The history of a wait in a retry queue is not kept.
+/// Adds the dead letter's x-death and related headers to a copy that goes back into the same queue,
+/// if the broker treats them as ordinary headers when they are published. The history of a wait in
+/// a retry queue is not kept.
 void keep_deaths(table& headers, const delivery& message, const broker_facts& facts);
 /// Undoes keep_deaths(), for a copy that is too large.
 void drop_deaths(table& headers);

@@ -14,8 +14,9 @@ namespace taskwire::tools::browse {
 /// is not enough, because a task that arrives later overtakes those of a lower priority.
 ///
 /// A task is *urgent* if its priority is above the queue's default, or above that of another task.
-/// An urgent task does not count, unless it is older than the pass and came in priority order.
-/// If old and new tasks all have one priority, that is the queue's ordinary one.
+/// An urgent task may have arrived during the pass, so it counts as one of the initial tasks only
+/// if it is older than the pass and was delivered in priority order. If old and new tasks all have
+/// the same priority, that priority is treated as the queue's ordinary priority.
 ///
 /// Tasks of a lower priority than any that was read can still be hidden. If nobody else takes
 /// tasks, that shows as a *shortfall*: new tasks with a priority have come in place of old ones.
@@ -26,7 +27,8 @@ class overtaking {
     overtaking(int default_priority, std::uint64_t start_count)
         : default_priority_(default_priority), start_count_(start_count) {}
 
-    /// Once so many tasks are read, a shortfall is put down to workers, expiry or a wrong clock.
+    /// Once `task_count` tasks have been read, a shortfall is ignored: it is then assumed to be
+    /// caused by workers, expiry or a wrong clock.
     void limit_shortfall(std::uint64_t task_count) {
         shortfall_limit_ = std::min(shortfall_limit_, task_count);
     }
@@ -38,7 +40,8 @@ class overtaking {
 
     /// A negative `priority` means none.
     bool is_urgent(int priority) const;
-    /// True if a copy that is not urgent has come back. It was behind all older tasks.
+    /// True if the pass has read one of its own copies that is not urgent. Such a copy was queued
+    /// behind all older tasks, so those have all been delivered.
     bool has_passed_end() const;
     /// True if some of the `start_count` tasks may still be unread.
     bool may_hide_tasks() const;

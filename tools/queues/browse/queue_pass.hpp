@@ -18,8 +18,9 @@
 
 namespace taskwire::tools::browse {
 
-/// What a pass does if it starts during a memory or disk alarm, which blocks copies. Apart from
-/// this, it always refuses if requeue_rule::needs_copies(), unless it `is_unchecked`.
+/// What a pass does if it starts during a memory or disk alarm, which blocks copies. Whatever the
+/// rule, the pass refuses to start during an alarm if requeue_rule::needs_copies(), unless
+/// pass_plan::is_unchecked is set.
 enum class alarm_rule {
     ignore, // check for an alarm only for that refusal
     requeue,
@@ -35,9 +36,10 @@ struct pass_plan {
     alarm_rule on_alarm = alarm_rule::refuse;
     bool is_unchecked = false;               // --unchecked
     std::optional<std::uint64_t> limit = {}; // the maximum number of tasks to read
-    /// If not 0, the command expects to need only so many tasks, and then to reach `limit` or call
-    /// queue_pass::skip_rest(). If so, the pass requeues them where that is safe, and reads only as
-    /// many more as it takes to keep their places, even beyond `limit`.
+    /// If not 0, the command expects to need only the first `head_size` tasks, and then to reach
+    /// `limit` or call queue_pass::skip_rest(). If that happens, the pass requeues those tasks
+    /// where that is safe. It then reads only as many more tasks as are needed to keep the queue's
+    /// order, even beyond `limit`.
     std::uint64_t head_size = 0;
     /// The borrowed channel for tasks that leave the queue. Null means queue_pass::copies().
     control_channel* outlet = nullptr;
@@ -135,9 +137,10 @@ class queue_pass {
     overtaking overtaking_{0, 0};
     std::unique_ptr<returner> returner_;
     end_signals signals_;
-    std::uint64_t count_to_read_ = 0; // after the last task of the head; see requeue_rule
+    /// How many more tasks must be read after the head; see requeue_rule::count_to_read_after().
+    std::uint64_t count_to_read_ = 0;
     int signal_ = 0;
-    bool has_alarm_ = false; // at the start
+    bool has_alarm_ = false; // the broker had an alarm when the pass started
     bool is_started_ = false;
     bool skips_rest_ = false;
     bool is_chased_ = false;

@@ -16,7 +16,7 @@
 
 namespace taskwire::tools::browse {
 
-/// Where a task that was read can be settled; what is kept of it when its bytes are freed.
+/// Identifies a delivery, so that it can still be settled after its message has been freed.
 struct read_place {
     std::size_t page = 0;
     delivery_id id = {};
@@ -32,9 +32,10 @@ struct read_task {
 /// that they do not come again, and holds a bounded number: when it is full, some must be
 /// acknowledged before it goes on. It requeues at the end what was kept.
 ///
-/// A page is one consumer and takes as many messages as its prefetch; none is acknowledged before
-/// it is cancelled. So few bytes are on their way at a time, both here and in the broker, and none
-/// when the consumer ends: the broker would take that for a failed delivery.
+/// Messages are read in pages. A page is one consumer, which receives as many messages as its
+/// prefetch allows, and is cancelled before any of them is acknowledged. This limits the bytes in
+/// flight, both in the client and in the broker. It also ensures that no delivery is in flight when
+/// the consumer ends, which the broker would count as a failed delivery.
 /// *Lifetimes*: it must outlive its coroutines.
 /// *Thread safety*: none; everything on the client's strand.
 /// *Errors*: throws taskwire::error; the broker has then taken all messages back.
@@ -47,11 +48,12 @@ class queue_reader {
 
     /// Counts the messages, and takes none. Returns false if there is no such queue.
     asio::awaitable<bool> open();
-    /// The messages that were ready then; nothing if the broker does not tell.
+    /// The number of ready messages at open(); empty if that number is unknown.
     std::optional<std::uint32_t> count() const { return count_; }
-    /// True if the broker counted no message and no consumer then.
+    /// True if the broker reported no message and no consumer at open().
     bool seems_empty() const { return may_ask_ && !count_; }
-    /// How many of those counted others hold. Valid when next() has returned nothing.
+    /// How many of the messages in count() other consumers have taken. Valid when next() has
+    /// returned nothing.
     std::uint64_t held_elsewhere() const { return held_elsewhere_; }
     /// True if somebody else consumed from the queue at the start.
     bool has_company() const { return has_company_; }
@@ -60,60 +62,63 @@ class queue_reader {
     /// True if it has read all that were there at the start.
     bool has_read_all() const { return count_ && read() >= *count_ + arrivals_; }
 
-    /// The next message; nothing when all that were counted were read, when others hold the rest,
-    /// or when is_full(). Each must be acknowledged or kept.
+    /// Returns the next message, which the caller must pass to acknowledge() or keep(). Returns
+    /// nothing if all counted messages have been read, if other consumers hold the rest, or if
+    /// is_full().
     asio::awaitable<std::optional<read_task>> next();
     /// True if messages must be acknowledged before more are read.
     bool is_full() const;
-    /// From now on it holds as many as there are; after read_all_in_parts(), it stops instead.
+    /// Lifts the bound on unacknowledged messages. After read_all_in_parts(), this stops the reader
+    /// instead.
     void hold_all() { (is_in_parts_ ? has_stopped_ : must_hold_all_) = true; }
     /// Lifts the limit, and holds at most half of the messages, so that the queue never looks
     /// empty.
     void read_all_in_parts();
-    /// Reads no more than so many in all.
+    /// Limits the total number of messages to read.
     void limit(std::uint64_t count_max) { limit_ = std::min(limit_, count_max); }
-    /// Ends a page after so many messages in all. Until this is set to 0 again, it replaces
-    /// limit(), and the reader is never full: the caller watches can_hold_more() instead.
+    /// Ends a page when a total of `count` messages has been read. Until the head size is set to 0
+    /// again, it replaces limit(), and the reader is never full: the caller must check
+    /// can_hold_more() instead.
     void set_head_size(std::uint64_t count) { head_size_ = count; }
     std::uint64_t head_size() const { return head_size_; }
     bool can_hold_more() const;
     bool may_read() const { return limit_ > 0; }
-    /// How many it will read if nobody else takes any; 0 if that is unknown.
+    /// How many messages will be read if no other consumer takes any; 0 if that is unknown.
     std::uint64_t expected_count() const;
     /// After this next() returns nothing.
     void stop() { has_stopped_ = true; }
     bool has_stopped() const { return has_stopped_; }
     /// True if it has stopped because the queue had no unread message left.
     bool is_exhausted() const { return is_exhausted_; }
-    /// Tells that the last message was read before in this run, so it is none of those counted.
-    /// `ahead`: about so many more repeats come before the next new message. `queued_copies`: so
-    /// many of the ready messages are known to be repeats.
+    /// Records that the last message is a repeat: a copy of a message that this run has already
+    /// read, and so not part of count(). `ahead` estimates how many more repeats precede the next
+    /// new message. `queued_copies` is how many of the ready messages are known to be repeats.
     void note_repeat(std::uint64_t ahead, std::uint64_t queued_copies);
     /// After has_read_all(), lets next() return `count` more messages.
     void read_on(std::uint64_t count) { arrivals_ = read() + count - count_.value_or(0); }
-    /// Tells that a message stays unsettled until the reading is over. It does not make the reader
-    /// full, so with many of them it holds more than held_count_max.
+    /// Records that a message stays unsettled until the reading is over. Pinned messages do not
+    /// make the reader full, so with many of them the reader can hold more than held_count_max.
     void pin(const read_place& which);
-    /// Call it again and again when next() has returned nothing, and what was read is settled as
-    /// far as possible. Returns messages that have come besides. They must be acknowledged or kept,
-    /// too.
+    /// Returns a message that the broker has delivered beyond those of next(); it must also be
+    /// acknowledged or kept. Once next() has returned nothing and the messages read so far are
+    /// settled as far as possible, call this until it returns nothing.
     asio::awaitable<std::optional<read_task>> surplus();
 
-    /// The broker learns of it before the next page is read, or by close(). `done` gets `sent` only
-    /// when the broker is known to have the acknowledgement.
+    /// The acknowledgement is sent before the next page is read, or in close(). `done` gets `sent`
+    /// only when the broker is known to have the acknowledgement.
     void acknowledge(const read_place& which, std::function<void(settle_result)> done);
     void keep(const read_place& place);
     /// Requeues a message now, which makes its place `is_gone`, and returns true if it is back in
-    /// the queue. Otherwise the caller's bytes may be all that is left of it. Call it only once,
-    /// while no page is being read.
+    /// the queue. Otherwise the broker may have dropped it, and `task` may be its only copy. Call
+    /// it only once, while no page is being read.
     asio::awaitable<bool> try_requeue(read_task& task);
 
     /// The messages that are ready now; nothing if the broker does not tell.
     asio::awaitable<std::optional<std::uint32_t>> count_now();
 
     /// Requeues what was kept, and sends the last acknowledgements. Returns false if the broker's
-    /// count shows that requeued messages have not become ready. If the queue `may_have_workers`,
-    /// it does not wait for counts that only confirm the end.
+    /// count shows that requeued messages have not become ready. With `may_have_workers`, that
+    /// count is awaited only where it is needed to keep the requeued messages in order.
     asio::awaitable<bool> close(bool may_have_workers);
 
   private:
@@ -136,7 +141,7 @@ class queue_reader {
         consumer from = {};   // null when its channel is closed
         std::size_t size = 0; // its prefetch
         std::size_t taken = 0;
-        std::size_t held = 0;   // of these
+        std::size_t held = 0;   // the taken messages that are still unsettled
         std::size_t pinned = 0; // of those held
         bool has_repeats = false;
         stage at = stage::consuming;
@@ -182,7 +187,7 @@ class queue_reader {
     bool is_in_parts_ = false;
     bool must_hold_all_ = false;
     bool has_company_ = false;
-    bool may_ask_ = true; // for the number of messages
+    bool may_ask_ = true; // false if the broker cannot be asked for the queue's counts
     bool has_stopped_ = false;
     bool is_exhausted_ = false;
 };

@@ -23,9 +23,10 @@ std::optional<read_task> queue_reader::take_early() {
     return std::exchange(early_, std::nullopt);
 }
 
-/// The queue applies the return before it adds our next consumer, so the count after that shows the
-/// outcome; waiting for the count would give new messages time to pass for ours. A returned message
-/// precedes all others, except those that were returned earlier.
+/// The queue applies the requeue before it adds our next consumer, so a count taken after that
+/// shows whether the message is back. Waiting for the count to rise instead would allow a newly
+/// published message to be mistaken for ours. A requeued message is delivered before all others,
+/// except those that were requeued earlier.
 asio::awaitable<bool> queue_reader::try_requeue(read_task& task) {
     const std::optional<std::uint32_t> before = co_await count_now();
     const consumer source = pages_[task.where.page].from;
@@ -55,8 +56,8 @@ asio::awaitable<bool> queue_reader::try_requeue(read_task& task) {
     co_return is_back;
 }
 
-/// Returns true if this is the message of the trial, which has come back behind other returned
-/// ones.
+/// Returns true if this is the message that try_requeue() has requeued, and that has come back
+/// behind other requeued messages.
 bool queue_reader::keep_if_returned(const delivery& message, const read_place& place) {
     if (!returned_ || fingerprint_of(message) != returned_->fingerprint)
         return false;

@@ -16,7 +16,8 @@ requeue_risk requeue_rule::risk_of(const delivery& message) const {
 }
 
 std::uint64_t requeue_rule::count_to_read_after(const delivery& message) const {
-    // The flag of the message itself is also set for a dead letter that has just arrived.
+    // message.redelivered() is not used here, because it is also set for a dead letter that has
+    // just arrived.
     if (is_classic() || !crash_marks_of(message).is_redelivered)
         return 0;
     return std::max<std::uint64_t>(message.acquired_count(), 1);

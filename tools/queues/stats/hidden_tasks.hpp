@@ -80,7 +80,8 @@ class awaited_tasks {
     /// At least `waiting` tasks are in the retry queues. If that covers the awaited tasks, none of
     /// them has come due in an earlier outage.
     void on_waiting(std::uint64_t waiting);
-    /// The worker has moved a task to a retry queue, whose return must not count for a hidden one.
+    /// The worker has moved a task to a retry queue. That task is awaited too, so that its return
+    /// is not mistaken for the return of a hidden task.
     void on_retried(time_point now) { count_ += may_be_hidden(now) ? 1 : 0; }
     /// A task has come from a retry queue to this worker.
     void on_returned();

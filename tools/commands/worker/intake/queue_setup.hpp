@@ -14,7 +14,8 @@ namespace taskwire::tools::worker {
 /// How a queue must be read, or why the worker cannot use it.
 using setup_result = std::variant<queue_inspection, advice>;
 
-/// True if the worker does more than consume one task for each slot, which suits every queue.
+/// True if the worker must know a queue's traits. It need not know them if it only consumes one
+/// task for each slot, because that works with every queue.
 bool depends_on_traits(const worker_options& options);
 
 /// See inspect_queue. *Errors*: throws taskwire::error.

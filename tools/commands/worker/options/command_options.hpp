@@ -9,7 +9,8 @@
 /// *Errors*: these functions throw usage_error.
 namespace taskwire::tools::worker {
 
-/// Refuses a distinctive option of the worker among the arguments of COMMAND, unless `--` precedes.
+/// Refuses an argument of COMMAND that looks like a misplaced worker option, unless it follows
+/// `--`. Only options with the trait `is_distinctive` are refused.
 void refuse_late_options(const std::vector<std::string>& arguments, const command_table& table,
                          const command_line& line, const worker_options& options);
 

@@ -15,7 +15,8 @@ namespace taskwire::tools::worker {
 
 namespace {
 
-/// The unit cannot pass this itself: an argument or a variable would override the config file.
+/// The default of --drain-timeout with --instance. The systemd unit cannot pass this value itself,
+/// because an argument or an environment variable would override the config file.
 constexpr std::chrono::seconds instance_drain_timeout{60};
 
 void name_failed_queues(worker_options& options, std::string choice) {

@@ -29,7 +29,7 @@ option_group scheduling_options(worker_options& out, raw_scheduling& raw);
 void read_operands(const std::vector<std::string>& arguments, const command_line& line,
                    const raw_scheduling& raw, worker_options& out);
 
-/// Checks them against all other options. *Errors*: throws usage_error.
+/// Checks the scheduling options against all other options. *Errors*: throws usage_error.
 void complete_scheduling(const raw_scheduling& raw, worker_options& options);
 
 scheduling::scheduler_options make_scheduler_options(const worker_options& from);

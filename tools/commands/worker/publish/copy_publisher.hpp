@@ -20,7 +20,7 @@ namespace taskwire::tools::worker {
 
 /// The queues of a worker that take copies of its tasks.
 struct copy_queues {
-    std::string work; // its rungs are named after it
+    std::string work; // the names of the retry queues are derived from this name
     std::string failed;
     bool may_create = true;
 };
@@ -34,9 +34,10 @@ class copy_publisher {
     struct handlers {
         /// No copy can be kept: the user may not publish, or a task does not fit into a frame.
         std::function<void(const advice&)> on_refused;
-        /// A rung has confirmed a copy, which stays there for `at_least` so long.
+        /// A retry queue has confirmed a copy. `at_least` is the minimum time that the copy waits
+        /// there.
         std::function<void(const std::string& rung, std::chrono::milliseconds at_least)> on_waiting;
-        /// A rung that was there has been deleted.
+        /// A retry queue that existed earlier has been deleted.
         std::function<void(const std::string& rung)> on_missing_rung;
     };
 
@@ -45,14 +46,15 @@ class copy_publisher {
     copy_publisher& operator=(const copy_publisher&) = delete;
     ~copy_publisher() = default;
 
-    /// One try. `id` is for a task whose sender gave it none.
+    /// Makes one attempt to publish. `id` is used if the task has no message id.
     asio::awaitable<scheduling::publish_result>
     publish(scheduling::outgoing message, std::shared_ptr<const delivery> task, std::string id);
 
   private:
     using place = scheduling::destination;
 
-    /// The scheduler names a rung by its time; which of the two it is depends on the task.
+    /// The scheduler identifies a retry queue only by its delay. The task's priority decides
+    /// between the normal and the high-priority retry queue for that delay.
     struct target : scheduling::outgoing {
         retry_priority priority = retry_priority::normal;
     };
@@ -74,11 +76,13 @@ class copy_publisher {
     reporter& say_;
     handlers tell_;
     high_priority_retries high_priority_;
-    async_mutex declaring_;                 // the failed queue
-    std::set<std::string> declared_;        // queues, as far as we know
-    std::map<std::string, advice> refused_; // rungs, and why; an administrator may do it
-    std::string told_;                      // the last problem, reported once
-    bool has_told_of_rungs_ = false;        // that are missing
+    async_mutex declaring_;          // held while the failed queue is declared
+    std::set<std::string> declared_; // the queues that are assumed to exist
+    /// The retry queues that this worker could not declare, and why. An administrator may still
+    /// create them.
+    std::map<std::string, advice> refused_;
+    std::string told_;               // the last problem, reported once
+    bool has_told_of_rungs_ = false; // the warning about missing retry queues has been logged
 };
 
 } // namespace taskwire::tools::worker

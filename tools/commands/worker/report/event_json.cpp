@@ -81,7 +81,7 @@ std::string_view name_of(scheduling::event_kind kind) {
     return {};
 }
 
-/// Returns nothing if a line of that level is not for this verbosity.
+/// Returns "" if `verbosity` suppresses lines of this level.
 std::string_view name_of(event_level level, int verbosity) {
     switch (level) {
     case event_level::silent:

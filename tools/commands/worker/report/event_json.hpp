@@ -7,10 +7,11 @@
 #include <string>
 #include <string_view>
 
-/// The lines of --log-format json. Programs read them: a name, once here, stays.
+/// The lines of --log-format json. Programs parse these lines, so the names of events and fields
+/// must not change.
 namespace taskwire::tools::worker {
 
-/// `line` is what people are told of the event. Returns "" if it is not for this verbosity.
+/// `line` is the event's human-readable message. Returns "" if `verbosity` suppresses the event.
 std::string event_json(const scheduling::task_event& what, const event_line& line,
                        std::string_view queue, int verbosity);
 

@@ -37,8 +37,9 @@ class breaker {
             next_at_ = now + pause_max;
     }
 
-    /// How many runs may start besides `running` others. Those may fail, too, so concurrency
-    /// shrinks while tasks fail. They may also run for hours, so one more starts now and then.
+    /// How many more runs may start while `running` runs are in progress. The runs in progress may
+    /// also fail, so they count towards the threshold, and concurrency shrinks while tasks fail.
+    /// They may also take hours, so a closed breaker allows one extra run every pause_max.
     std::uint64_t run_limit(std::uint64_t running, time_point now) const {
         if (failure_count_ == 0 || threshold_ == 0)
             return unlimited;
@@ -49,7 +50,7 @@ class breaker {
     }
 
     bool is_open() const { return threshold_ > 0 && failure_count_ >= threshold_; }
-    /// When run_limit() grows by itself.
+    /// The time at which run_limit() next allows a trial run.
     time_point next_at() const { return failure_count_ > 0 && threshold_ > 0 ? next_at_ : never; }
 
   private:

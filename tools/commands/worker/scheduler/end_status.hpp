@@ -9,8 +9,8 @@ namespace taskwire::tools::scheduling {
 
 class scheduler;
 
-/// The exit status of a worker. A signal that must be reported wins, then the first error, then an
-/// end that was asked for and not reached, then failed tasks.
+/// The exit status of a worker. In order of precedence, it reports: SIGINT or a second signal, the
+/// first error, an exit condition that was requested but not reached, and failed tasks.
 /// *Thread safety*: none.
 class end_status {
   public:
@@ -22,9 +22,10 @@ class end_status {
     void on_event(const task_event& event, const scheduler& tasks);
     /// Returns true if it is the first error.
     bool on_error(int status);
-    /// `status` is the exit status that reports the signal; INT and any second signal need it.
+    /// `status` is the exit status that reports the signal. It is used only for SIGINT, or if this
+    /// is not the first signal.
     void on_signal(int status, bool is_interrupt);
-    /// The end that was asked for, such as an empty queue.
+    /// Call this when the requested exit condition is met, such as an empty queue.
     void on_end_reached() { is_end_reached_ = true; }
     /// Tasks have disappeared from retry queues.
     void on_vanished() { has_failed_ = true; }

@@ -217,7 +217,8 @@ void scheduler::on_postponed(task& held_task, bool is_confirmed) {
 }
 
 void scheduler::on_returned(task& held_task, bool is_confirmed) {
-    // A requeue could drop this dead letter, so without a copy it runs as it is.
+    // A requeue could drop this dead letter. So if its copy was not confirmed, the original runs
+    // instead.
     if (!is_confirmed && held_task.facts.marks.needs_copy && held_task.claim && !drain_.is_on &&
         std::exchange(held_task.crashes.must_be_noted, false))
         return enter(held_task, state::waiting{now_});

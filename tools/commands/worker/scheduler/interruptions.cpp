@@ -131,8 +131,8 @@ void scheduler::on_disconnected(time_point now) {
     update();
 }
 
-/// The tasks are not handed back as copies. The majority redelivers the originals, and a copy would
-/// join them when the partition ends.
+/// The tasks are not handed back as copies. The majority side of the network partition redelivers
+/// the originals, so a copy would become a duplicate when the partition ends.
 void scheduler::on_permits_lost(time_point now) {
     now_ = now;
     const auto must_end = [this](const task& each) {

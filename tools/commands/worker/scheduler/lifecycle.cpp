@@ -13,7 +13,7 @@ bool has_goal(const lifecycle_options& options, const scheduler_options& rules) 
     return options.ends_when_empty || options.idle_time_max || rules.task_count_max;
 }
 
-/// When the time is over for a worker that is still starting.
+/// Returns the deadline of --max-time. With a --max-time of 0, it limits only the worker's start.
 time_point start_deadline(const lifecycle_options& options, time_point now) {
     if (!options.time_max)
         return never;
@@ -150,7 +150,9 @@ void lifecycle::stop(time_point now) {
         reader_check_at_ = now;
     if (is(phase::starting))
         return emit(kind::abort_start);
-    tasks_.stop(now); // first: a scheduler that only drains may begin a task of a failed batch
+    // Stop before draining, because a scheduler that only drains may start a task of a failed
+    // batch.
+    tasks_.stop(now);
     drain(false, now);
 }
 
@@ -161,7 +163,9 @@ void lifecycle::drain(bool runs_held_tasks, time_point now) {
         drain_over_at_ = std::min(drain_over_at_, now + *options_.drain_time_max);
 }
 
-/// No task is done before its output is read. The reader has all of the time to drain.
+/// A task is not done until its output has been read, so a stalled reader of stdout would block the
+/// stop. This aborts the runs in that case, unless a drain timeout is set: the reader then has
+/// until that timeout.
 void lifecycle::watch_reader(const reader_state& reader, time_point now) {
     const bool has_stalled = std::exchange(taken_at_check_, reader.taken) == reader.taken;
     if (has_stalled && reader.pending > 0 && drain_over_at_ == never)

@@ -28,7 +28,7 @@ enum class lifecycle_event_kind {
     // to be executed
     ask_if_empty, // lifecycle::on_answer must follow
     abort_start,  // stop waiting for the broker or its queue
-    die,          // of `signal`, at once; the closed connection returns the tasks
+    die,          // die of `signal` at once; closing the connection requeues the tasks
 
     // to be reported
     draining,
@@ -36,9 +36,9 @@ enum class lifecycle_event_kind {
     empty,
     time_over,
     stopped,         // by `signal`; the worker waits for the `running` tasks
-    hurried,         // by a second `signal`; it terminates them
-    drain_time_over, // it terminates them
-    unread,          // the same, because nobody reads stdout
+    hurried,         // by a second `signal`; the worker terminates the running tasks
+    drain_time_over, // the drain has timed out; the worker terminates the running tasks
+    unread,          // nobody reads stdout; the worker terminates the running tasks
     silent,          // the broker does not answer; it will redeliver what is unsettled
 };
 
@@ -67,8 +67,8 @@ class lifecycle {
 
     /// How long a stopped worker waits for a reader that takes nothing.
     static constexpr std::chrono::seconds reader_time_max{3};
-    /// From the end of the last task until the broker has answered everything. A hand-back alone
-    /// may take 5 s.
+    /// How long a stopped worker waits for the broker's outstanding answers after its last task has
+    /// ended. Handing a task back can take 5 s of this time.
     static constexpr std::chrono::seconds settle_time_max{8};
     /// A time_max of 0 means: start, then stop at once. This limits that start.
     static constexpr std::chrono::seconds start_time_max{10};
@@ -85,7 +85,8 @@ class lifecycle {
     // --- inputs
     /// The worker is ready to take tasks.
     void on_working(time_point now);
-    /// Call it whenever the scheduler is idle after its actions. It causes no new ones.
+    /// Call this whenever the scheduler is idle after its actions have been executed. The call
+    /// causes no new actions.
     void on_idle(time_point now);
     void on_event(const task_event& event) { status_.on_event(event, tasks_); }
     /// `is_empty`: no task is left in the queues or their retry queues.
@@ -110,7 +111,7 @@ class lifecycle {
 
     // --- state
     bool is(phase which) const { return phase_ == which; }
-    /// By a signal, by stop(), or because its time is over.
+    /// True if the worker was stopped by a signal, by stop(), or by time_max.
     bool is_stopped() const { return is_stopped_; }
     bool has_error() const { return status_.has_error(); }
     bool is_broker_silent() const { return is_broker_silent_; }
@@ -119,7 +120,7 @@ class lifecycle {
     bool awaits_reader() const { return !tasks_.is_aborted(); }
     /// False if long-lived children get no more time to exit.
     bool awaits_children() const { return !tasks_.is_aborted() && !is_drain_over_; }
-    /// True if it should close without asking the broker anything else.
+    /// True if the owner should close without any further request to the broker.
     bool is_hurried() const { return tasks_.is_aborted() || is_broker_silent_; }
     int exit_status() const { return status_.value(tasks_); }
 
@@ -152,7 +153,7 @@ class lifecycle {
     time_point drain_over_at_ = never;
     time_point settle_over_at_ = never;
     time_point reader_check_at_ = never;
-    std::optional<std::uint64_t> taken_at_check_; // by the reader, at the last check
+    std::optional<std::uint64_t> taken_at_check_; // reader_state::taken at the last check
 };
 
 } // namespace taskwire::tools::scheduling

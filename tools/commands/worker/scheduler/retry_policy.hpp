@@ -15,11 +15,11 @@ enum class failure_action {
     retry,
     keep, // in the failed queue
     drop,
-    stop, // the worker; the task goes back to its queue
+    stop, // stop the worker; the task goes back to its queue
 };
 
 struct failed_run {
-    std::uint64_t attempt = 1;           // its number; a lost run has none of its own
+    std::uint64_t attempt = 1;           // the attempt's number; crashes do not count
     std::uint64_t lost_runs = 0;         // see crash_marks
     std::optional<int> exit_status = {}; // as in a shell
     bool may_succeed = true;             // false: it would fail each time
@@ -48,7 +48,8 @@ struct retry_policy {
     std::optional<std::uint64_t> attempt_limit() const;
 
     /// Returns up to jitter_percent less than `delay`, depending on `seed`, so that tasks that
-    /// failed together do not return together. More is impossible: the retry queue ends the wait.
+    /// failed together do not return together. Jitter cannot lengthen the delay, because the retry
+    /// queue's TTL ends the wait.
     std::chrono::milliseconds add_jitter(std::chrono::milliseconds delay, std::size_t seed) const;
 };
 

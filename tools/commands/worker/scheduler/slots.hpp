@@ -15,10 +15,10 @@ namespace taskwire::tools::scheduling {
 /// A place for one run: a task, or a batch.
 struct slot {
     std::size_t queue = 0;
-    std::size_t task_count = 0;            // that have not left it yet
+    std::size_t task_count = 0;            // the tasks that still occupy the slot
     std::vector<delivery_number> run = {}; // the tasks that the runner has now
-    bool is_terminated = false;            // that run
-    bool is_starting = false;              // the rates have not counted that run yet
+    bool is_terminated = false;            // the runner was told to terminate `run`
+    bool is_starting = false;              // the rate limits have not counted `run` yet
     backoff restart_pause{std::chrono::seconds{1}, std::chrono::seconds{30}};
     time_point command_due_at = never; // when the run stops waiting for a missing command
 };
@@ -26,8 +26,9 @@ struct slot {
 /// *Thread safety*: none.
 class slots {
   public:
-    /// take() returns the lowest free slot. If it `rotates`, it returns the one that has been free
-    /// for longest, whose handler is least likely to be loading.
+    /// take() returns the lowest free slot. With `rotates`, take() returns the slot that has been
+    /// free for longest, because that slot's long-lived child is the least likely to be still
+    /// starting.
     slots(std::size_t count, std::size_t queue_count, bool rotates)
         : all_(count), by_queue_(queue_count), rotates_(rotates) {
         for (std::size_t number = 0; number < count; ++number)

@@ -19,12 +19,13 @@ struct task_facts {
     bool is_again = false;  // it may have started before
     std::string lease = {}; // the lease queue that it has come back from, if any
     delay_left delay = {};
-    bool fits_batch = true; // its body can be told from the others
+    bool fits_batch = true; // its body can be delimited in a batch's input
     bool wants_reply = false;
     std::size_t reply_address = 0; // a hash of reply_to
-    /// It came to a consumer that wants an unlimited timeout; basic.get cannot ask for one.
+    /// True if the task was delivered to a consumer that asks for an unlimited consumer timeout. A
+    /// basic.get cannot ask for that.
     bool extends_timeout = true;
-    bool is_from_classic_queue = false; // whose consumers cannot ask either
+    bool is_from_classic_queue = false; // a classic queue's timeout cannot be extended
     bool is_cancelled = false;          // by an operator
     bool has_waited = false;            // it has come from a retry queue
 };
