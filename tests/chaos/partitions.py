@@ -125,7 +125,8 @@ def runs_of(site):
 
 
 def start_idle_worker(site):
-    """Its queue has its leader on the first node. A failed task keeps `wait` from checking the failed queue."""
+    """Returns an idle worker whose queue has its leader on the first node. The failed queue already holds a task, so
+    that `wait` does not check that queue."""
     site.produce(0, "idle", "bad")
     worker = site.start(*WORKER, "--url", site.urls[0], "--retry", "none", "idle", "false")
     waiting = site.start(TASKWIRE, "wait", "--url", site.urls[0], "idle")

@@ -166,7 +166,8 @@ async def operator(trial, mails):
     await trial.cancel(mails, unwanted, ids[unwanted])
     trial.expect("exit status of wait while a task runs", wait.status, None)
     await trial.complete_tasks()
-    if trial.outage.fault.is_orderly:  # otherwise a consumer does not answer
+    # After any other fault, the queue keeps a consumer of the lost node, which does not answer the roll call.
+    if trial.outage.fault.is_orderly:
         await trial.join(wait)
     await trial.regain_node()
 

@@ -101,7 +101,8 @@ class ClusterTrial(Trial):
         self.seconds[column] = starts()[0] - self.outage.start_time
 
     async def cancel(self, queue, name, task_id):
-        """Cancels a held task that is running. Nothing else ends its command, which reports no end."""
+        """Cancels a held task that is running. The task is never released, so only the cancellation ends its command,
+        and the command reports no end event."""
         del self.gates[name]
         self.running = [each for each in self.running if each.task != name]
         self.cancelled.append(name)

@@ -31,7 +31,8 @@ class Proxy:
         self.lost_connections = []  # why the broker closed a connection
         self.channel_limit_times = []  # when it did so for a user's channel limit
         self.cancelled = asyncio.Event()
-        self.may_consume = asyncio.Event()  # while it is clear, a basic.consume waits here with all behind it
+        # While this event is clear, the proxy holds back a basic.consume and all the frames that follow it.
+        self.may_consume = asyncio.Event()
         self.may_consume.set()
 
     async def listen(self):

@@ -20,7 +20,8 @@ TASK_SH = pathlib.Path(__file__).resolve().with_name("task.sh")
 STALL_S = 20  # without any event, while a task is ready and a worker is free
 PATIENCE_S = 90  # without any event, in other steps
 STEP_MAX_S = 300  # however many events there are
-FETCH_MAX_S = 15  # a consumer that lasts longer is no fetch: at some sites a worker keeps it
+# How long a consumer that only fetches tasks can last. At some sites, a worker keeps its consumer for longer.
+FETCH_MAX_S = 15
 
 
 class Aborted(Exception):

@@ -46,7 +46,8 @@ TEST_CASE("an acknowledgement that the socket may be reading is not changed") {
     talk.client([](world& w) {
         acks_of({1})(w);
         REQUIRE(!w.machine.output().empty());
-        REQUIRE(!w.machine.send(one, nack{2, false, false})); // it ends where the ack did
+        // The nack has the same size as the ack, so it ends at the same offset of its buffer.
+        REQUIRE(!w.machine.send(one, nack{2, false, false}));
         acks_of({3})(w);
     });
     talk.expect(single_ack(1)).expect("1 basic.nack delivery_tag=2...").expect(single_ack(3));

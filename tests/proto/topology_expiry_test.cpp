@@ -45,7 +45,8 @@ TEST_CASE_FIXTURE(session_gateway, "an unused queue is forgotten with its bindin
     add_session("session");
     now += 59s;
     CHECK(recover() == 3);
-    now += 1s; // a replay is no use
+    // The replay does not count as a use of the queue, so it has not restarted the expiry time.
+    now += 1s;
     CHECK(recover() == 1);
     CHECK(record.size() == 1);
 }

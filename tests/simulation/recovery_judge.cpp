@@ -99,8 +99,9 @@ void recovery_judge::on_lost(time_point now) {
     connection_ = {};
 }
 
-/// A silent declaration and the silent consumers each cost 2 s, and a further consumer 0.2 s if
-/// they start one by one. The rest is round trips.
+/// Checks how long the recovery took. An unanswered declaration may cost 2 s, and all unanswered
+/// consumers together another 2 s, plus 0.2 s each in case they start one by one. The rest of the
+/// allowance is for round trips.
 void recovery_judge::judge_delay(time_point now) {
     using namespace std::chrono_literals;
     const link& wire = *connection_.wire;

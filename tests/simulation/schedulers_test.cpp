@@ -18,8 +18,9 @@ constexpr instant simulation_end = simulation_start + 6min;
 struct cluster_scenario {
     std::size_t catch_up = catch_up_max;
     bool has_crashes = false;
-    std::chrono::seconds wrong_clock{0}; // unless 0, a further scheduler has this error
-    bool has_names = false;              // each process names a random part of the entries
+    // If this is not 0, there is an extra scheduler whose clock is off by this much.
+    std::chrono::seconds wrong_clock{0};
+    bool has_names = false; // each process names a random part of the entries
 };
 
 class scheduler_cluster {

@@ -5,8 +5,9 @@
 
 namespace taskwire::simulation {
 
-/// A cancel that an acknowledgement has overtaken may not come later. It never comes if it still
-/// waited its turn when the client closed the channel.
+/// Matches an incoming settlement or cancel with what the client meant to send. A cancel must not
+/// arrive after an acknowledgement that was issued later. It may be missing altogether, because the
+/// client drops a cancel that is still queued when it closes the channel.
 void session::take_meant(std::uint16_t number, method_id id, std::string_view arguments) {
     const bool cancels = id == spec::basic::cancel::id;
     auto& under_way = link_.acks_under_way[number];

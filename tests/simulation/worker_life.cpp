@@ -55,8 +55,9 @@ void worker::on_consuming(std::string_view tag) {
 
 /// The broker or the worker has cancelled: it consumes again under a new tag.
 void worker::on_cancelled(time_point now) {
+    // The worker's cancel and the broker's cancel can cross. The second one is ignored.
     if (state_ != state::consuming)
-        return; // ours and the broker's have crossed
+        return;
     state_ = state::resubscribing;
     consume(now);
 }
@@ -79,7 +80,8 @@ void worker::on_refused(time_point now) {
     open_at_ = now + 200ms;
 }
 
-/// A consumer for which the broker has closed the connection waits until that is allowed again.
+/// If the broker closed the connection to refuse this consumer, the worker opens the next one only
+/// after the period of refusals has ended.
 void worker::on_ended(const taskwire::failure& fault, time_point now) {
     owner_->referee().on_consumer_closed(std::exchange(id_, 0));
     open_at_ = now + 200ms;

@@ -120,7 +120,8 @@ asio::awaitable<void> use_client() {
     CHECK(other);
     CHECK(tasks);
     CHECK(sender);
-    std::error_code refusal; // the login is no token
+    // The broker may refuse the update, because the client logged in with a password, not a token.
+    std::error_code refusal;
     co_await session.update_secret("guest", "renewed",
                                    asio::redirect_error(asio::use_awaitable, refusal));
     co_await session.close();

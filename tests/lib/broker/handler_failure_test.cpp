@@ -109,7 +109,9 @@ TEST_SUITE("handler") {
         };
         subscriber.run(handler, {}, use_future);
         CHECK(seen.next() == "bad");
-        source.put("slow"); // its two pauses would be time enough for a retry of "bad"
+        // "slow" fails twice. Its two pauses take long enough for a premature retry of "bad" to
+        // show.
+        source.put("slow");
         for (int i = 0; i < 2; ++i)
             CHECK(seen.next() == "slow");
         source.put("good");

@@ -73,7 +73,8 @@ TEST_SUITE("handler") {
         source.fill(1);
         const auto subscriber = source.consume(source.queue);
         const delivery_coroutine awaits = [&](const delivery&) -> asio::awaitable<void> {
-            co_await subscriber.resume(); // it has been suspended before
+            // This call makes the coroutine suspend once before it waits for the drain.
+            co_await subscriber.resume();
             co_await subscriber.drain();
         };
         const delivery_function blocks = [&](const delivery&) {
@@ -137,7 +138,8 @@ TEST_SUITE("handler") {
         const auto subscriber = source.consume(source.queue, {.prefetch_count = 4});
         subscriber.run(asio::bind_executor(threads, blocks),
                        {.concurrency = 2, .on_drain = on_drain::finish_started}, use_future);
-        CHECK(started.next() == "0"); // "1" waits for the thread, the others for a place
+        // "1" waits for the only thread, and the other deliveries wait for the concurrency limit.
+        CHECK(started.next() == "0");
         auto draining = subscriber.drain(use_future);
         const auto other = source.consume(source.queue, {.no_ack = true});
         std::set<std::string> returned;

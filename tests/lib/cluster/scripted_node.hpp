@@ -66,7 +66,8 @@ class scripted_node {
     std::set<std::string> slow_queues;                          ///< they are still being created
     std::map<std::string_view, spec::channel::close> refusals;  ///< by the name of the method
     std::map<std::string, spec::channel::close> queue_refusals; ///< of declarations
-    int cut_off_count = 0; ///< so many connections lead to a node that confirms nothing
+    /// The first `cut_off_count` connections lead to a node that confirms nothing.
+    int cut_off_count = 0;
 
     int connection_count = 0;
     std::map<std::string_view, int> received;       ///< methods on this connection

@@ -68,7 +68,8 @@ TEST_SUITE("contract") {
                 message = program.get(ledger.queue());
             for (const auto& message : taken)
                 handle(program, ledger, message);
-            program.get(other_queue); // no barrier for the first queue
+            // A reply from another queue does not prove that the first has committed the acks.
+            program.get(other_queue);
             program.close();
             ledger.judge();
         });

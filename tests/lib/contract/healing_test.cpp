@@ -158,7 +158,8 @@ TEST_SUITE("contract") {
         auto options = healing_after_deletion();
         place.program.add_consumer(place.queue, options);
         place.program.add_consumer(place.queue, options);
-        options.consume_again_pause += 2ms; // this one meets the healing in another phase
+        // With a longer pause, this consumer subscribes again at a later stage of the healing.
+        options.consume_again_pause += 2ms;
         place.consume(options);
         place.delete_queue();
 
@@ -325,7 +326,8 @@ TEST_SUITE("contract") {
 
     TEST_CASE_TEMPLATE("healing: the connection is lost at every point", Api, asio_api,
                        blocking_api, loop_api) {
-        if (has_rabbitmq()) // it would repeat the run on the test broker
+        // A sweep always uses the test broker, so the run against RabbitMQ would only repeat it.
+        if (has_rabbitmq())
             return;
         const auto result = testing::sweep([](testing::broker& broker) {
             broker.supervise([&] {

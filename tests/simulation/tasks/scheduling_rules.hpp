@@ -72,7 +72,8 @@ class scheduling_rules {
         time_point delivered_at;
         bool is_delayed = false;
         bool is_redelivered = false;
-        /// The task may have one crash left and run alone, or have none and fail without a run.
+        /// The task may be one crash short of --max-crashes, so that it runs alone, or may have
+        /// reached that limit, so that it fails without running.
         bool is_suspect = false;
         bool is_from_search = false; ///< see queue_state::is_searching
         bool is_recognized = false;  ///< as a task that runs in this worker, or is done

@@ -21,7 +21,8 @@ std::uint64_t shared_limits::answer(broker::session session, bool is_rate,
     std::uint64_t sum = 0;
     for (const auto& [number, each] : holders_)
         sum += (request.type == count_line ? each.places_in_line : each.permits).at(limit);
-    // As in permit_client, a roll call takes holders that have left since the count for live.
+    // As in permit_client, a roll call counts a holder as alive if it has released its permit since
+    // the permits were counted.
     return request.type == roll_call ? std::max(sum, request.count) : sum;
 }
 

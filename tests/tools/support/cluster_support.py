@@ -9,8 +9,8 @@ from worker_support import Gate, OwnBrokerCase, until
 
 
 class HomeCase(OwnBrokerCase):
-    """The queue is at home on a node that can be down; the programs use another one. Their pipes have
-    no buffer, in which communicate() would miss what came with an earlier line."""
+    """The queue is hosted on the node `home`, which a test can stop; the programs connect to another node. Their pipes
+    are unbuffered, because communicate() would miss output that an earlier readline() had buffered."""
     node_count = 3
 
     @classmethod

@@ -15,7 +15,8 @@ inline constexpr std::string_view on_its_way =
     "a last attempt is on its way at a cancel, a close or a cut";
 inline constexpr std::string_view unconfirmed_copy =
     "a crash comes before the copy of a last attempt";
-/// The program must get a dead letter, and a quorum queue drops it at any return.
+/// A dead letter that is already over the delivery limit must still reach the program, and a quorum
+/// queue drops such a message whenever it is requeued.
 inline constexpr std::string_view dead_letter = "a crash returns a dead letter";
 
 // --- all other promises
@@ -33,17 +34,19 @@ inline constexpr std::string_view handover =
 /// *Source*: RabbitMQ, rabbit_fifo.erl, return_one and take_next_msg.
 inline constexpr std::string_view earlier_returns =
     "a quorum queue puts returned messages behind those that were returned earlier";
-/// Only a cancel saves that attempt, and losing no message comes before the order.
+/// Only a cancel before the close saves that attempt. The library prefers keeping the message to
+/// keeping the order.
 inline constexpr std::string_view last_attempt =
     "the close would spend the last attempt of a message";
-/// The broker's channel returns such messages itself, one command each, and drops those commands
-/// at the close like any others beyond the first 32.
+/// The broker's channel requeues each delivery that crosses a cancel, with one command to the queue
+/// for each. At the close it drops all pending commands beyond the first 32, including these.
 inline constexpr std::string_view crossing = "messages cross the cancel, behind 32 other commands";
-/// Those commands also hold back what the program settles after its own cancel. No barrier is left
-/// then, and only a drain waits just in case.
+/// The same requeue commands also delay what the program settles after its own cancel. The library
+/// then has no request whose reply proves the commit, and only a drain waits as a precaution.
 inline constexpr std::string_view crossing_own_cancel =
     "a close follows pause or cancel at once, with a prefetch above 32";
-/// A stream has no memory of single acknowledgements, so it restarts at the oldest open one.
+/// A stream does not record individual acknowledgements, so its reader restarts at the oldest
+/// unsettled message.
 inline constexpr std::string_view unsettled_offset =
     "a stream's reader resubscribes while it holds some";
 /// No callback runs once that destructor has begun, and the lives share one stderr.

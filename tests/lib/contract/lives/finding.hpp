@@ -16,7 +16,8 @@ struct finding {
     bool is_broken() const { return !evidence.empty() && exemption.empty(); }
 };
 
-/// The evidence that some messages are, or nothing if there are none.
+/// Formats evidence: the label, the number of messages, and the first eight of them. Returns an
+/// empty string if there are no messages.
 inline std::string list_of(std::string_view label, const std::vector<int>& messages) {
     if (messages.empty())
         return {};

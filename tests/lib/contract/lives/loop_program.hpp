@@ -8,8 +8,9 @@
 
 namespace taskwire::test::lives {
 
-/// It dispatches one callback at a time, so that it sees few deliveries besides those that it asks
-/// for. It finishes any that come while it waits for another callback.
+/// A program that uses `loop_client`. It dispatches one callback at a time, so it sees few
+/// deliveries besides those that it asks for. It acknowledges any delivery that arrives while it
+/// waits for another callback.
 class loop_program {
   public:
     loop_program(const plan& life, const client_options& options, journal& log)

@@ -11,7 +11,7 @@
 namespace taskwire::test::lives {
 
 /// Names the reason why no client could have kept this message from exceeding its queue's limit, or
-/// why the library was not to. Empty if it should have been saved.
+/// why the library was not supposed to save it. Empty if it should have been saved.
 std::string_view excuse_for_discard(const plan& life, const history& past, int message);
 
 std::optional<finding> last_attempts_are_hidden(const plan& life, const history& past);

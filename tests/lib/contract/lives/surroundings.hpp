@@ -35,8 +35,9 @@ class surroundings {
     /// Publishes messages without waiting for their confirms.
     void feed(int count);
     int fed_count();
-    /// After the program's end: reads the queue, its failed queue and its dead-letter queue to
-    /// their ends, and on while `is_incomplete`.
+    /// Call this after the program has ended. It reads all messages of the queue, its failed queue
+    /// and its dead-letter queue, and keeps reading while `is_incomplete` returns true, up to a
+    /// timeout.
     void read_rest(const std::function<bool()>& is_incomplete);
 
   private:

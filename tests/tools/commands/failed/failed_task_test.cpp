@@ -17,7 +17,7 @@ using browse::run_marks;
 
 namespace {
 
-/// As a worker leaves it.
+/// The headers of a task that a worker has moved to the failed queue.
 table notes() {
     return {{"colour", "blue"},
             {"task-attempt", std::int64_t{6}},
@@ -30,7 +30,8 @@ table notes() {
             {"task-stderr", "oh\nno paper\n"}};
 }
 
-/// As a broker leaves a message that nobody took in time, twice.
+/// The headers of a message that the broker has dead-lettered twice: first it was rejected, and
+/// then it expired.
 table deaths() {
     const table last{{"reason", "expired"}, {"queue", "jobs"}, {"time", timestamp{1'700'000'100}}};
     const table first{{"reason", "rejected"}, {"queue", "old"}, {"time", timestamp{1'600'000'000}}};

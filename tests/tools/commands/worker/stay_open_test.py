@@ -136,7 +136,8 @@ class Lifetime(StayOpenCase):
         self.assertIn("1 ok, 0 failed", err)
 
     def test_children_are_recycled_by_count_and_by_memory(self):
-        # After a memory check, the worker skips checks for twenty times as long. A task must outlast that.
+        # After a memory check, the worker skips further checks for twenty times as long as the check took. A task must
+        # outlast that pause.
         report = 'print(os.getpid(), "task-done", line.split()[0], 0, flush=True)'
         for limit, work in ((["--child-max-tasks", "2"], ""),
                             (["--child-max-memory", "100M"], 'kept.append(b"x" * 60_000_000); time.sleep(0.5); ')):

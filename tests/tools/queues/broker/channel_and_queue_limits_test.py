@@ -76,7 +76,8 @@ class Limits(ProcessCase):
                                         "--json", "--url", self.url_of(vhost="-roomy"), queue], text=True, timeout=60)
 
     def test_a_worker_needs_no_more_than_the_manual_says(self):
-        """It retries both tasks, puts one back before, and looks at the rung at the end."""
+        """The worker retries both tasks, first republishes the one that was redelivered, and checks the retry queue
+        before it exits."""
         self.produce("--queue-type", "classic", "jobs", "1", "2")
         connection = pika.BlockingConnection(pika.URLParameters(self.url_of()))
         connection.channel().basic_get("jobs")
@@ -100,8 +101,9 @@ class Limits(ProcessCase):
         self.assertIn("2 ok, 2 retried, 0 failed", err)
 
     def fail_on_every_channel(self, queue, *options, limit=2):
-        """Returns a worker whose two tasks have failed while they hold all channels that it may open. The broker
-        counts channels with a delay, so a worker can also get there under a limit that it had at its start."""
+        """Returns a worker whose two tasks have failed while they hold all channels that it may open. The test sets the
+        limit late, but a worker that starts under the limit can reach the same state, because the broker counts
+        channels with a delay."""
         self.broker = self.url_of("-" + queue, "-roomy")
         gate = Gate(self.folder.name)
         self.addCleanup(gate.close)
@@ -152,16 +154,18 @@ class Limits(ProcessCase):
         self.broker = self.url_of("-spared", "-roomy")
         worker = self.start("-j", "4", "--max-tasks", "8", "spared", "--shell", "echo $TASK_REDELIVERED")
         self.hear(worker, "two of its slots share one")
-        worker.send_signal(signal.SIGSTOP)  # so that the tasks are there before it is back
+        # Suspend the worker, so that the tasks are in the queue before it has reconnected.
+        worker.send_signal(signal.SIGSTOP)
         self.produce("spared", *"12345678", vhost="-roomy")
         worker.send_signal(signal.SIGCONT)
         out, _ = self.finish(worker, 0)
         self.assertEqual(out.split(), [b"0"] * 8)
 
     def test_pause_checks_without_a_channel_back_off(self):
-        """Each costs the broker a connection. Without a backoff, these take less than two seconds.
+        """Each failed check costs the broker a connection. Without a backoff, four take less than two seconds.
 
-        The limit comes after the start, where a check and the consumer would race for the only channel."""
+        The limit is set after the worker has started, because during the start a check and the consumer would race for
+        the only channel."""
         self.broker = self.url_of("-lone", "-roomy")
         with pika.BlockingConnection(pika.URLParameters(self.url_of(vhost="-roomy"))) as other:
             # Such a queue needs its consumer, which therefore cannot lend its channel to a check.
@@ -170,7 +174,9 @@ class Limits(ProcessCase):
         until(lambda: f'"pid":{worker.pid}' in self.status("lone"), "its answer")
         until(lambda: '"consumers":1' in self.status("lone"), "its consumer")
         self.limit_channels("-lone", 1)
-        self.status("lone")  # the answer gets no channel; without roll calls, a delivery causes a check
+        # The worker gets no channel to answer this roll call, so it stops answering roll calls. From then on, a
+        # delivery triggers a pause check.
+        self.status("lone")
         self.hear(worker, "not answering roll calls")
         self.produce("lone", "1", vhost="-roomy")
         self.hear(worker, "so its tasks wait")

@@ -167,7 +167,8 @@ class SilentNode(BalancerCase):
     def test_wait_needs_the_leader_even_if_the_queue_has_consumers(self):
         self.start(self.queue, "true")
         self.until_status(workers=1)
-        self.channel.queue_delete(self.failed)  # so that no other queue needs a proof
+        # Without the failed queue, the work queue is the only one whose leader `wait` has to check.
+        self.channel.queue_delete(self.failed)
         proxy = self.use_proxy(MethodProxy)
         proxy.disturb(GET, chr(len(self.queue)) + self.queue, hangs=True)
         waiting = spawn(self, self.program("wait", self.queue), stderr=subprocess.PIPE)

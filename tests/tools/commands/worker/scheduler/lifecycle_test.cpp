@@ -35,7 +35,7 @@ struct running_worker : fixture {
         life.on_signal(number, 128 + number, now);
         return hear();
     }
-    /// From one deadline to the next.
+    /// Advances the clock by `time`, firing each deadline on the way, and returns the events.
     std::vector<said> pass(std::chrono::milliseconds time) {
         const time_point end = now + time;
         while (life.deadline() <= end) {
