@@ -1,19 +1,11 @@
 #include <commands/worker/scheduler/ack_queue.hpp>
 
-#include <algorithm>
 #include <utility>
 
 namespace taskwire::tools::scheduling {
 
-namespace {
-
-constexpr std::chrono::milliseconds gathering_time_max{1};
-
-} // namespace
-
 ack_queue::ack_queue(const scheduler_options& options, action_queue& actions)
-    : actions_(actions),
-      gathered_count_max_((options.prefetch - options.slot_count * options.batch_size) / 2) {}
+    : actions_(actions), gathering_(options, actions) {}
 
 void ack_queue::settle(delivery_number delivery, bool requeues,
                        std::optional<awaited_ack> awaited) {
@@ -29,16 +21,12 @@ void ack_queue::settle(delivery_number delivery, bool requeues,
 }
 
 bool ack_queue::is_gathering(time_point now) {
-    if (settlements_.empty() || settlements_.size() >= gathered_count_max_)
-        return false;
-    if (settlements_.back().reports_received) // the scheduler is waiting for this receipt
-        return false;
-    due_at_ = std::min(due_at_, now + gathering_time_max);
-    return !actions_.is_due(due_at_, now);
+    const bool awaits_receipt = !settlements_.empty() && settlements_.back().reports_received;
+    return !awaits_receipt && gathering_.should_wait(settlements_.size(), now);
 }
 
 void ack_queue::flush() {
-    due_at_ = never;
+    gathering_.on_sent();
     for (const action::settle& each : settlements_)
         actions_.push(each);
     for (const action::forget& each : forgotten_)

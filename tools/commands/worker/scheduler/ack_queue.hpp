@@ -1,6 +1,7 @@
 #pragma once
 
 #include <commands/worker/scheduler/action_queue.hpp>
+#include <commands/worker/scheduler/gathering.hpp>
 #include <commands/worker/scheduler/options.hpp>
 #include <commands/worker/scheduler/task_facts.hpp>
 
@@ -40,8 +41,7 @@ class ack_queue {
     void settle(delivery_number delivery, bool requeues, std::optional<awaited_ack> awaited);
     /// Tells the driver to drop the delivery, once the pending settlements have been sent.
     void forget(delivery_number delivery) { forgotten_.push_back({delivery}); }
-    /// True if flush() should wait for more settlements. With a prefetch and short tasks, a socket
-    /// write for each acknowledgement would cost more than the task.
+    /// True if flush() should wait for more settlements.
     bool is_gathering(time_point now);
     void flush();
     /// Asks the driver to report when the broker has received the pending settlements. Returns true
@@ -58,10 +58,9 @@ class ack_queue {
 
   private:
     action_queue& actions_;
-    std::size_t gathered_count_max_;
+    gathering gathering_;
     std::vector<action::settle> settlements_;
     std::vector<action::forget> forgotten_;
-    time_point due_at_ = never;
     std::map<delivery_number, awaited_ack> awaited_;
     std::set<delivery_number> receipts_;
     std::size_t return_count_ = 0;

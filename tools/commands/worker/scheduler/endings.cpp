@@ -97,7 +97,10 @@ void scheduler::publish(task& held_task, std::vector<outgoing> messages,
         if (note && !each.delay && each.to != destination::failed_queue)
             each.delay = note->after(each.retry_queue);
     }
-    if (const auto result = outbox_.put(held_task.number, std::move(messages), time_limits))
+    const auto* const attempt = std::get_if<state::completing>(&held_task.state);
+    const bool has_freed_slot = attempt != nullptr && attempt->stalls_at != never;
+    if (const auto result =
+            outbox_.put(held_task.number, std::move(messages), time_limits, has_freed_slot))
         on_outbox_result(*result);
 }
 

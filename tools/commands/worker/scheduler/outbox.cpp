@@ -18,24 +18,37 @@ constexpr std::size_t retries_per_confirm = 2;
 } // namespace
 
 std::optional<outbox::result> outbox::put(delivery_number task, std::vector<outgoing> messages,
-                                          deadlines time_limits) {
+                                          deadlines time_limits, bool may_gather) {
     if (messages.empty() || is_forbidden_)
         return result{.task = task, .is_confirmed = messages.empty(), .until = time_limits};
     assert(!entries_.contains(task));
     const entry& added = entries_.emplace(task, entry{time_limits, messages.size()}).first->second;
     for (outgoing& each : messages)
-        send(task, std::move(each));
+        enqueue(task, std::move(each));
+    if (!may_gather)
+        flush();
     actions_.wake_at(gives_up_at(added));
     return std::nullopt;
 }
 
-void outbox::send(delivery_number task, outgoing message) {
+void outbox::enqueue(delivery_number task, outgoing message) {
     entry& owner = entries_.at(task);
     assert(owner.in_flight_count < owner.unconfirmed_count);
     ++owner.in_flight_count;
-    const action::publish request{++last_number_, task, std::move(message)};
-    in_flight_.emplace(request.number, request);
-    actions_.push(request);
+    ++last_number_;
+    in_flight_.emplace(last_number_, action::publish{last_number_, task, std::move(message)});
+}
+
+void outbox::flush() {
+    gathering_.on_sent();
+    const std::uint64_t last_sent = std::exchange(flushed_number_, last_number_);
+    for (auto next = in_flight_.upper_bound(last_sent); next != in_flight_.end(); ++next)
+        actions_.push(next->second);
+}
+
+void outbox::send(delivery_number task, outgoing message) {
+    enqueue(task, std::move(message));
+    flush();
 }
 
 time_point outbox::gives_up_at(const entry& owner) const {

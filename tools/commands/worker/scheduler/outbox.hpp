@@ -1,6 +1,7 @@
 #pragma once
 
 #include <commands/worker/scheduler/action_queue.hpp>
+#include <commands/worker/scheduler/gathering.hpp>
 
 #include <chrono>
 #include <cstdint>
@@ -44,12 +45,19 @@ class outbox {
     };
     using results = std::vector<result>;
 
-    explicit outbox(action_queue& actions) : actions_(actions) {}
+    outbox(const scheduler_options& options, action_queue& actions)
+        : actions_(actions), gathering_(options, actions) {}
 
     /// Returns the result if it is already known: there are no messages, or publishing is
-    /// forbidden. Otherwise on_published() or on_deadline() returns it later.
+    /// forbidden. Otherwise on_published() or on_deadline() returns it later. With `may_gather`,
+    /// the messages leave only at flush(), or together with a later message that may not wait.
     std::optional<result> put(delivery_number task, std::vector<outgoing> messages,
-                              deadlines time_limits);
+                              deadlines time_limits, bool may_gather);
+    /// True if flush() should wait for more messages.
+    bool is_gathering(time_point now) {
+        return gathering_.should_wait(last_number_ - flushed_number_, now);
+    }
+    void flush();
     /// Makes a task's deadlines earlier. Messages that await their next try are sent at once.
     void shorten(delivery_number task, deadlines time_limits);
     /// Drops a task's messages. No result is reported for the task.
@@ -82,6 +90,7 @@ class outbox {
         std::tuple<destination, std::size_t, std::chrono::milliseconds, delivery_number>;
 
     static backlog_key key_of(delivery_number task, const outgoing& message);
+    void enqueue(delivery_number task, outgoing message);
     void send(delivery_number task, outgoing message);
     void back_off(delivery_number task, outgoing message, time_point now);
     void resume(const backlog_key& key, time_point now);
@@ -90,10 +99,12 @@ class outbox {
     result conclude(delivery_number task, bool is_confirmed);
 
     action_queue& actions_;
+    gathering gathering_;
     std::map<delivery_number, entry> entries_;
     std::map<std::uint64_t, action::publish> in_flight_; // by action::publish::number
     std::map<backlog_key, backlog> backlogs_;
     std::uint64_t last_number_ = 0;
+    std::uint64_t flushed_number_ = 0; // the messages with higher numbers are being gathered
     time_point confirmed_at_ = {};
     bool is_forbidden_ = false;
 };

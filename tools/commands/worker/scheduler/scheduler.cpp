@@ -21,7 +21,7 @@ scheduler::scheduler(const scheduler_options& options)
       shared_(options, actions_),
       consumers_(options_, actions_),
       poller_(options_, consumers_, actions_),
-      outbox_(actions_),
+      outbox_(options, actions_),
       leases_(options.lease_time, actions_),
       acks_(options, actions_),
       history_(options, consumers_.size()),
@@ -51,6 +51,8 @@ void scheduler::update() {
         if (is_connected_)
             poller_.plan(room_, now_);
     } while (dispatch(true));
+    if (!has_backlog() || !outbox_.is_gathering(now_))
+        outbox_.flush();
     if (is_connected_)
         fetch_redeliveries();
     assert(unconfirmed_.stalled_count <= unconfirmed_.count);
@@ -69,6 +71,13 @@ bool scheduler::awaits_quiet() {
     }
     quiet_due_at_ = std::min(quiet_due_at_, now_ + quiet_time_max);
     return !actions_.is_due(quiet_due_at_, now_);
+}
+
+/// True if prefetched tasks are waiting for a slot, so that more results will follow. Otherwise a
+/// result leaves at once, because a caller may be waiting for it.
+bool scheduler::has_backlog() const {
+    const auto has_waiting = [](const queue_state& each) { return !each.waiting.empty(); };
+    return !drain_.is_on && std::ranges::any_of(queues_, has_waiting);
 }
 
 void scheduler::send_settlements() {

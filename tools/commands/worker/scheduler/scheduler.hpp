@@ -201,6 +201,7 @@ class scheduler {
     // scheduler.cpp: the step after every input
     void update();
     bool awaits_quiet();
+    bool has_backlog() const;
     void send_settlements();
     void measure_room();
     std::uint64_t run_limit(std::size_t queue) const;

@@ -2,6 +2,8 @@
 
 #include <doctest/doctest.h>
 
+#include <optional>
+#include <utility>
 #include <vector>
 
 namespace taskwire::tools::scheduling {
@@ -11,6 +13,10 @@ using namespace std::chrono_literals;
 namespace {
 
 struct outbox_fixture {
+    std::optional<outbox::result> put(delivery_number task, std::vector<outgoing> messages,
+                                      outbox::deadlines time_limits) {
+        return box.put(task, std::move(messages), time_limits, /*may_gather=*/false);
+    }
     /// The numbers of the messages that were sent since the last call.
     std::vector<std::uint64_t> sent() {
         std::vector<std::uint64_t> result;
@@ -20,7 +26,7 @@ struct outbox_fixture {
     }
 
     action_queue actions;
-    outbox box{actions};
+    outbox box{scheduler_options{.prefetch = 9}, actions};
     time_point now{1h};
 };
 
@@ -28,12 +34,21 @@ struct outbox_fixture {
 
 TEST_SUITE("outbox") {
     TEST_CASE_FIXTURE(outbox_fixture, "a task without messages is confirmed at once") {
-        CHECK(box.put(7, {}, {}).value_or(outbox::result{}).is_confirmed);
+        CHECK(put(7, {}, {}).value_or(outbox::result{}).is_confirmed);
         CHECK(sent().empty());
     }
 
+    TEST_CASE_FIXTURE(outbox_fixture, "gathered messages keep their order, unless removed") {
+        for (const delivery_number task : {1U, 2U})
+            box.put(task, {{}}, {}, /*may_gather=*/true);
+        CHECK(sent().empty());
+        box.remove(1);
+        put(3, {{}}, {});
+        CHECK(sent() == std::vector<std::uint64_t>{2, 3});
+    }
+
     TEST_CASE_FIXTURE(outbox_fixture, "awaits all messages, and repeats only the refused ones") {
-        CHECK_FALSE(box.put(7, {{}, {}, {}}, {}));
+        CHECK_FALSE(put(7, {{}, {}, {}}, {}));
         const auto first = sent();
         REQUIRE(first.size() == 3);
         CHECK(box.on_published(first[0], publish_result::confirmed, now).empty());
@@ -50,7 +65,7 @@ TEST_SUITE("outbox") {
     }
 
     TEST_CASE_FIXTURE(outbox_fixture, "the pauses between tries grow to 30 s") {
-        box.put(7, {{}}, {});
+        put(7, {{}}, {});
         for (const auto pause : {1s, 2s, 4s, 8s, 16s, 30s, 30s}) {
             actions.clear_deadline();
             box.on_published(sent().at(0), publish_result::failed, now);
@@ -61,7 +76,7 @@ TEST_SUITE("outbox") {
 
     TEST_CASE_FIXTURE(outbox_fixture, "tasks share the pause of their destination") {
         for (const delivery_number task : {1U, 2U, 3U}) {
-            box.put(task, {{.address = 5}}, {});
+            put(task, {{.address = 5}}, {});
             box.on_published(sent().at(0), publish_result::failed, now + task * 100ms);
         }
         SUBCASE("until it is over") {
@@ -69,7 +84,7 @@ TEST_SUITE("outbox") {
             CHECK(sent().size() == 3);
         }
         SUBCASE("until it confirms a message") {
-            box.put(4, {{.address = 6}, {.address = 5}}, {});
+            put(4, {{.address = 6}, {.address = 5}}, {});
             const auto fresh = sent();
             box.on_published(fresh.at(0), publish_result::confirmed, now + 400ms);
             CHECK(sent().empty());
@@ -83,15 +98,15 @@ TEST_SUITE("outbox") {
     }
 
     TEST_CASE_FIXTURE(outbox_fixture, "other tasks' confirms do not hurry a refused result") {
-        box.put(1, {{}}, {});
+        put(1, {{}}, {});
         box.on_published(sent().at(0), publish_result::refused, now);
-        box.put(2, {{}}, {});
+        put(2, {{}}, {});
         box.on_published(sent().at(0), publish_result::confirmed, now);
         CHECK(sent().empty());
     }
 
     TEST_CASE_FIXTURE(outbox_fixture, "awaits a message in flight for longer than it tries") {
-        box.put(7, {{}}, {now, now + 5s});
+        put(7, {{}}, {now, now + 5s});
         const auto number = sent().at(0);
         CHECK(box.on_deadline(now + 4s).empty());
         SUBCASE("it is refused") {
@@ -106,11 +121,11 @@ TEST_SUITE("outbox") {
     }
 
     TEST_CASE_FIXTURE(outbox_fixture, "once publishing is forbidden, every task fails") {
-        box.put(7, {{}}, {});
-        box.put(8, {{}}, {});
+        put(7, {{}}, {});
+        put(8, {{}}, {});
         CHECK(box.on_published(sent().at(0), publish_result::forbidden, now).size() == 2);
-        CHECK_FALSE(box.put(9, {{}}, {}).value_or(outbox::result{9, true}).is_confirmed);
-        CHECK(box.put(10, {}, {}).value_or(outbox::result{}).is_confirmed);
+        CHECK_FALSE(put(9, {{}}, {}).value_or(outbox::result{9, true}).is_confirmed);
+        CHECK(put(10, {}, {}).value_or(outbox::result{}).is_confirmed);
     }
 }
 

@@ -59,12 +59,43 @@ TEST_CASE("with a prefetch, a task awaits the confirms of its results without it
     }
 }
 
+TEST_CASE("results are gathered while prefetched tasks wait") {
+    fixture worker({.prefetch = 9});
+    for (int count = 0; count < 4; ++count)
+        worker.deliver({0, 0}, {.wants_reply = true});
+    CHECK(worker.end(1, printing(0)).has_no<action::publish>());
+    CHECK(worker.end(2, printing(0)).has_no<action::publish>());
+    std::vector<delivery_number> expected{1, 2};
+    SUBCASE("for a millisecond") {
+        worker.after(1ms);
+    }
+    SUBCASE("until the last of these has started") {
+        worker.end(3, printing(0));
+        expected = {1, 2, 3};
+    }
+    SUBCASE("until a stop") {
+        worker.tasks.stop(worker.now);
+        worker.read();
+    }
+    SUBCASE("until they are half as many as can wait") {
+        worker.deliver("e");
+        worker.deliver("f");
+        CHECK(worker.end(3, printing(0)).has_no<action::publish>());
+        worker.end(4, printing(0));
+        expected = {1, 2, 3, 4};
+    }
+    std::vector<delivery_number> published;
+    for (const action::publish& each : worker.all<action::publish>())
+        published.push_back(each.task);
+    CHECK(published == expected);
+}
+
 TEST_CASE("a task occupies a slot again while its result is") {
     fixture worker({.prefetch = 8});
     const delivery_number task = deliver_request(worker);
     const delivery_number second = worker.deliver("b");
     const delivery_number third = worker.deliver("c");
-    worker.end(task, printing(0));
+    worker.end(task, printing(0)).after(1ms);
     SUBCASE("refused") {
         worker.publish(task, publish_result::failed);
     }
