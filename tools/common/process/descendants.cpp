@@ -79,8 +79,12 @@ void descendants::signal_commands(int signal) const {
         signal_session(command, signal);
 }
 
-/// waitid() cannot leave out the commands, whose owners want their exit status.
+/// waitid() cannot leave out the commands, whose owners want their exit status. So it only checks
+/// whether any child is left to collect, which is much cheaper than listing the children.
 void descendants::collect_orphans() const {
+    siginfo_t ended{};
+    if (::waitid(P_ALL, 0, &ended, WEXITED | WNOHANG | WNOWAIT) != 0 || ended.si_pid == 0)
+        return;
     for (const pid_t child : children_of(::getpid()).value_or(std::vector<pid_t>{}))
         if (!commands_.contains(child))
             ::waitpid(child, nullptr, WNOHANG);
