@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""The default of ack_delay beside 0 ms, over handler times, round trips and prefetches, on a private RabbitMQ.
+"""The default options beside ack_delay = 0 ms, over handler times, round trips and prefetches, on a private RabbitMQ.
 
 A cell has the median of the rounds' ratios of the rates, and their quartiles. No cell should be below 1.
 TASKWIRE_BROKER_ROOT selects the RabbitMQ, as for tests/support/broker.sh.
@@ -16,7 +16,6 @@ import figures
 import measuring
 import rabbitmq
 
-ACK_DELAYS_MS = {"default": None, "0 ms": 0}
 RUN_TIME_S = 0.15
 # Only to estimate how many messages fill that time.
 BROKER_RATE, BROKER_LATENCY_S = 40_000, 0.0005
@@ -30,16 +29,16 @@ def task_for(client: str, handler_ms: float, round_trip_ms: float, prefetch: int
 
 def measure_cell(target: figures.QueueTarget, task: measuring.Task, round_trip_ms: float,
                  options: argparse.Namespace) -> str:
-    program = figures.program(options.build, figures.PROGRAMS[options.client])
+    runs = {"default": (options.build, task),
+            "0 ms": (options.baseline or options.build, dataclasses.replace(task, ack_delay_ms=0))}
     with distance.distant_port(int(target.broker.port), round_trip_ms) as port:
-        def run(name: str) -> figures.Result:
-            target.prepare_queue(task)
-            return dict(measuring.measure(target.broker.bench, program,
-                                          dataclasses.replace(task, ack_delay_ms=ACK_DELAYS_MS[name]),
-                                          contextlib.nullcontext(rabbitmq.End(port))))
+        def run(build: str, variant: measuring.Task) -> figures.Result:
+            target.prepare_queue(variant)
+            return dict(measuring.measure(target.broker.bench, figures.program(build, figures.PROGRAMS[options.client]),
+                                          variant, contextlib.nullcontext(rabbitmq.End(port))))
 
         order = random.Random(1)
-        rounds = [{name: run(name) for name in order.sample(list(ACK_DELAYS_MS), len(ACK_DELAYS_MS))}
+        rounds = [{name: run(*runs[name]) for name in order.sample(list(runs), len(runs))}
                   for _ in range(options.rounds)]
     return figures.ratio_cell(rounds, "messages_per_s", "default", "0 ms")
 
@@ -47,6 +46,7 @@ def measure_cell(target: figures.QueueTarget, task: measuring.Task, round_trip_m
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("build", help="an optimised build folder, such as build/tests-optimised")
+    parser.add_argument("--baseline", metavar="BUILD", help="take the programs of this build for ack_delay = 0 ms")
     parser.add_argument("--client", choices=[*figures.APIS, figures.POOL], default="Asio")
     parser.add_argument("--queues", nargs="+", choices=["quorum", "classic"], default=["quorum", "classic"])
     parser.add_argument("--handlers", nargs="+", type=float, default=[0, 0.1, 1, 20], metavar="MS")
