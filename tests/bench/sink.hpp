@@ -30,6 +30,8 @@ class sink {
     bool received(std::string_view bytes);
     /// Tops `output` up to about `output_max` bytes.
     void deliver();
+    /// True if a prefetch has room for deliveries that did not fit into `output`.
+    bool has_more() const { return !deliveries_due_.empty(); }
     /// Bytes to write; erase them from the front when they are written.
     std::string output;
 

@@ -101,7 +101,7 @@ bool serve(connection& with, int poller, std::vector<char>& buffer) {
         output.clear();
         with.written = 0;
     }
-    if (const bool more = !output.empty(); more != with.wants_out) {
+    if (const bool more = !output.empty() || with.end.has_more(); more != with.wants_out) {
         with.wants_out = more;
         watch(poller, EPOLL_CTL_MOD, with.socket, more ? EPOLLIN | EPOLLOUT : EPOLLIN, &with);
     }
