@@ -18,5 +18,6 @@ quietly "$build/build.log" ctest --test-dir "$build" -R '^broker-install@4.3$'
 step_done "${build#"$root"/}"
 
 TASKWIRE_BROKER_ROOT=$root/build/rabbitmq/4.3 "$bench/figures.py" "$build" "$@"
+TASKWIRE_BROKER_ROOT=$root/build/rabbitmq/4.3 "$bench/paths.py" rates "$build/tools/taskwire"
 "$bench/handlers.py" "$build/tools/taskwire" classic --rounds 5 --count 12000
 "$bench/results.py" "$build/tools/taskwire" parallel --rounds 3
