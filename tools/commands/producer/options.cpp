@@ -62,8 +62,8 @@ option_group message_options(producer_options& out, raw_options& raw) {
           "Expire a task that has waited in the queue for TIME",
           "The broker drops or dead-letters it."},
          {"--delay", takes::time(out.delay), "Do not start the task until TIME has passed",
-          "The task must be consumed by taskwire worker. Any other consumer can receive it too "
-          "early."},
+          "Only taskwire's workers and library honour this. Any other consumer can receive the "
+          "task too early."},
          {"--at", takes::parsed("WHEN", out.begin_at, parse_begin),
           "Like --delay, but until a point in time",
           "WHEN is like 2026-12-24T18:00Z or 2026-12-24T18:00+01:00. Without an offset, it is "
