@@ -6,7 +6,7 @@ if(TARGET taskwire_testing)
 endif()
 
 if(TARGET taskwire-cli)
-    foreach(format RANGE 1 9)
+    foreach(format RANGE 1 10)
         taskwire_add_test(stored.format${format} extra EVERY_RUN BROKER PROGRAMS taskwire-cli
             COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/format${format}_test.py)
     endforeach()
