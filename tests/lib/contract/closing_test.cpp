@@ -196,6 +196,23 @@ TEST_SUITE("contract") {
                 REQUIRE(take(standby).body() == std::to_string(number));
         }
     }
+
+    // Without a cancel, RabbitMQ keeps the closed consumer as a standby, and activates it later.
+    TEST_CASE_TEMPLATE("a close beside a standby of a higher priority stalls no successor", Api,
+                       asio_api, blocking_api, loop_api) {
+        if (!has_free_requeue(either_broker{}.options()))
+            return;
+        const message_ledger ledger{{}, 50, {{"x-single-active-consumer", true}}};
+        Api program{ledger.program_options()};
+        program.consume(ledger.queue(), {.prefetch_count = 5, .arguments = {{"x-priority", 1}}});
+        CHECK(next_of(program).body() == "0");
+        const auto standby =
+            ledger.client.open_consumer(ledger.queue(), {.arguments = {{"x-priority", 10}}});
+        program.close();
+        standby.ack(take(standby));
+        standby.close();
+        CHECK_FALSE(take(ledger.client.open_consumer(ledger.queue())).body().empty());
+    }
 }
 
 } // namespace
