@@ -51,8 +51,8 @@ option_group action_options(topology_options& out, bool& prunes) {
           takes::either("ctl|json", out.what,
                         {{"ctl", action::print_commands}, {"json", action::print_definitions}}),
           "Print rabbitmqctl commands or a definitions file",
-          "Both create the queues. The shell commands are for an administrator, and also set "
-          "permissions."},
+          "Both create the queues. The shell commands are for an administrator, and end with a "
+          "comment that shows how to set the permissions."},
          {"--prune", takes::nothing(prunes), "List unused retry queues; with --yes, delete them"},
          {"--old", takes::parsed("TIMES", out.former_delays, parse_former),
           "With --prune, also check the queues of an earlier --retry",
