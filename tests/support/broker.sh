@@ -275,7 +275,7 @@ boot() {
 }
 
 boot_failed() {
-    tail -n 60 "$dir/node.log" >&2 || true
+    tail -n 500 "$dir/node.log" >&2 || true # the crash reports after the cause can fill 100 lines
     halt || true
     halt_epmd || true
     fail "RabbitMQ did not start (it has ${timeout_s} s); its log is $dir/node.log"
